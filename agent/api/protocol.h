@@ -31,7 +31,7 @@ inline constexpr double kMostRequestRate = 10'000;
 inline constexpr double kMostFreshRate = 200;
 inline constexpr unsigned kMostSessions = 64;
 // The steps of a turn wait this much longer than their timeout, in order to see how the service answers in the end.
-inline constexpr Nanos kPatienceOfTurn = std::chrono::seconds(12);
+inline constexpr Nanos kExtraTimeOfTurn = std::chrono::seconds(12);
 
 // The owner of the programs that an agent runs, such as a service's command. The sockets of the agent and of
 // zonequake-load are not recorded.

@@ -62,6 +62,25 @@ nlohmann::json parse_json(std::string_view text) {
   return value;
 }
 
+Result<nlohmann::json> parse_json_in_parts(std::string_view text, int depth,
+                                           const std::function<Result<bool>(nlohmann::json&)>& take) {
+  using nlohmann::json;
+  if (is_too_deep(text)) return fail(ErrorCode::kInput, "its JSON is nested too deeply");
+  const auto keeps = [&](int level, json::parse_event_t event, json& parsed) {
+    return level != depth || event != json::parse_event_t::object_end || !take(parsed).value();
+  };
+  try {
+    return json::parse(text, keeps);
+  } catch (const std::bad_expected_access<Error>& refusal) {  // only an exception stops the library's parser
+    return std::unexpected(refusal.error());
+  } catch (const json::parse_error& error) {
+    return fail(ErrorCode::kInput, "it is not valid JSON in UTF-8{}; save it again",
+                error.byte > text.size() ? ", as it ends too early" : fmt::format(" at byte {}", error.byte));
+  } catch (const json::out_of_range&) {
+    return fail(ErrorCode::kInput, "it has a number that is too large");
+  }
+}
+
 std::string json_line(const nlohmann::json& value) {
   return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }

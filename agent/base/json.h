@@ -1,10 +1,13 @@
 // Parses and prints untrusted JSON.
 #pragma once
 
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "agent/base/error.h"
 
 namespace zq {
 
@@ -18,6 +21,11 @@ inline constexpr int kDeepestJson = 200;
 
 // Like parse_json(), but leaves strings unchanged. Journals need this to keep exact device and cgroup names.
 [[nodiscard]] nlohmann::json parse_exact_json(std::string_view text);
+
+// Like parse_exact_json(), for large files: each object at `depth` is offered to `take` when it is complete, and is
+// left out of the result if that returns true. Errors quote nothing of the text, which may have passwords.
+Result<nlohmann::json> parse_json_in_parts(std::string_view text, int depth,
+                                           const std::function<Result<bool>(nlohmann::json&)>& take);
 
 // Prints the value in one line. Invalid UTF-8, for which dump() would throw, becomes U+FFFD.
 [[nodiscard]] std::string json_line(const nlohmann::json& value);

@@ -123,8 +123,13 @@ std::string format_share(double share) {
 }
 
 std::string escape_markup(std::string_view text) {
-  std::string result = absl::StrReplaceAll(
-      to_absl(text), {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}, {"\n", "&#10;"}, {"\uFFFE", "\uFFFD"}, {"\uFFFF", "\uFFFD"}});
+  std::string result = absl::StrReplaceAll(to_absl(text), {{"&", "&amp;"},
+                                                           {"<", "&lt;"},
+                                                           {">", "&gt;"},
+                                                           {"\"", "&quot;"},
+                                                           {"\n", "&#10;"},
+                                                           {"\uFFFE", "\uFFFD"},
+                                                           {"\uFFFF", "\uFFFD"}});
   std::ranges::replace_if(result, [](char c) { return static_cast<unsigned char>(c) < 0x20; }, ' ');
   return result;
 }

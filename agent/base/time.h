@@ -26,7 +26,8 @@ using MonoTime = std::chrono::time_point<std::chrono::steady_clock, Nanos>;
 // Formats a wall-clock time, for example "2026-11-24T22:30:31.123Z".
 [[nodiscard]] std::string format_wall(std::int64_t wall_ns);
 
-// Parses "250us", "10ms", "1.5s", "2m", "1h", "1m30s" or "1 min 30 s". A unit is required, and negative values are rejected.
+// Parses "250us", "10ms", "1.5s", "2m", "1h", "1m30s" or "1 min 30 s". A unit is required, and negative values are
+// rejected.
 [[nodiscard]] Result<Nanos> parse_duration(std::string_view text);
 // Formats a duration with at most three decimals, for example "1.5s", "250ms" or "2m05s".
 [[nodiscard]] std::string format_duration(Nanos duration);

@@ -8,9 +8,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <system_error>
-#include <cstdlib>
 #include <tuple>
 
 #include "agent/os/unique_fd.h"

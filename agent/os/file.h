@@ -1,9 +1,9 @@
 // Reads files that can vanish at any moment, as under /proc, and writes files atomically.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
-#include <optional>
 
 #include "agent/base/error.h"
 #include "agent/os/unique_fd.h"

@@ -8,6 +8,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/time.h"
+#include "agent/os/client_place.h"
 #include "agent/os/names.h"
 #include "agent/os/subprocess.h"
 #include "agent/query/attempt.h"
@@ -22,12 +23,6 @@ inline constexpr const char* kPinsLine = "pins";
 
 // Copies the fields of a service's client that can change without its restart.
 void copy_progress(const zonequake::Query& from, zonequake::Query& to);
-
-// Where a client runs. By default it has the namespaces of the thread that starts it.
-struct ClientPlace {
-  std::string netns = {};  // the name of a network namespace
-  std::string etc = {};    // see SubprocessOptions
-};
 
 struct ClientReport {
   MonoTime at;  // when the program produced the report

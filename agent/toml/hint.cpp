@@ -58,8 +58,9 @@ std::string_view nearest_name(std::string_view word, std::span<const std::string
     const std::size_t longest = std::max(word.size(), candidate.size());
     const std::size_t distance = edit_distance(word, candidate);
     // To count as a typo of a known name, up to a third of the letters may differ, but at least one must match. More
-    // than three make another word, which may mean the opposite.
-    if (distance > std::clamp<std::size_t>(longest / 3, 1, 3) || distance >= longest) continue;
+    // than three make another word, which may mean the opposite, unless they are merely missing at the end.
+    const std::size_t most = candidate.starts_with(word) ? kLongestName : 3;
+    if (distance > std::clamp<std::size_t>(longest / 3, 1, most) || distance >= longest) continue;
     if (distance < best_distance) {
       best_distance = distance;
       best = candidate;

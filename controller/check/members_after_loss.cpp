@@ -24,7 +24,8 @@ MembersAfterLoss::MembersAfterLoss(const Cluster& cluster, const Facts& facts, c
 MembersAfterLoss::Host MembersAfterLoss::find(const AppFacts& app, const std::string& id) const {
   const auto found = by_id_.find(id);
   if (found == by_id_.end()) return {};
-  const auto own = std::ranges::find_last_if(found->second, [&](Host host) { return host.member->system == app.system; });
+  const auto own =
+      std::ranges::find_last_if(found->second, [&](Host host) { return host.member->system == app.system; });
   return own.empty() ? found->second.front() : own.front();
 }
 

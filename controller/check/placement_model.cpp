@@ -211,8 +211,9 @@ class Packing {
 
   // An instance next to GPUs shows that Marathon's default, which its API does not report, was changed.
   [[nodiscard]] bool avoids_gpus(const AppFacts& app) const {
-    return app.offers && app.offers->avoids_gpus &&
-           std::ranges::none_of(app.running_on, [&](const std::string& id) { return has_gpus(members_.find(app, id).member); });
+    return app.offers && app.offers->avoids_gpus && std::ranges::none_of(app.running_on, [&](const std::string& id) {
+             return has_gpus(members_.find(app, id).member);
+           });
   }
 
   // Returns the rule that keeps the app's next instance from the member, or an empty string.

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "controller/systems/facts.h"
 #include "controller/check/members_after_loss.h"
+#include "controller/systems/facts.h"
 
 namespace zq {
 

@@ -60,9 +60,7 @@ class PlaceLoss {
  public:
   // `facts` must outlive it.
   PlaceLoss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones, bool replacements)
-      : members_(cluster, facts, zones),
-        replacements_(replacements),
-        placement_(predict_loss(cluster, facts, zones)) {
+      : members_(cluster, facts, zones), replacements_(replacements), placement_(predict_loss(cluster, facts, zones)) {
     for (const MemberFacts& member : facts.members) {
       if (has_known_zone(cluster, member)) is_lost_[member.id] = zones.contains(zone_of_member(cluster, member));
     }
@@ -151,8 +149,7 @@ class PlaceLoss {
     if (relaxed.offers) relaxed.offers->counts_lost = false;
     const AppPrediction by_all_rules = predict_with_room(members_, app);
     // Lost instances can also help: they keep up the number of groups of a GROUP_BY.
-    const unsigned by_constraints =
-        std::min(by_all_rules.waiting, predict_with_room(members_, relaxed).waiting);
+    const unsigned by_constraints = std::min(by_all_rules.waiting, predict_with_room(members_, relaxed).waiting);
     loss.waiting = knows_room ? placed.waiting : by_all_rules.waiting;
     loss.rules = by_all_rules.rules;
     loss.lacks = placed.lacks;

@@ -1,16 +1,17 @@
 #include <unistd.h>
+
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
+#include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/results_access.h"
 #include "results/compare/comparison_json.h"
 #include "results/compare/comparison_text.h"
-#include "results/report/table.h"
-#include "agent/base/json.h"
-#include "agent/base/text.h"
 #include "results/compare/release_text.h"
+#include "results/report/table.h"
 
 namespace zq {
 namespace {
@@ -61,7 +62,8 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       "2026-12-01..2026-12-07    by start date (UTC)\n\n"
       "A and B can also be two pages or JSON files of `survive` or `failover`, from one run of each version. The "
       "result is what fails newly, what was repaired, and how the times moved.\n\n"
-      "Only runs of an identical experiment file, or of the same step of `survive` or `failover`, are compared. Runs that were invalid, aborted, interrupted or "
+      "Only runs of an identical experiment file, or of the same step of `survive` or `failover`, are compared. Runs "
+      "that were invalid, aborted, interrupted or "
       "short of CPU are counted but excluded. With 10 runs in each group, a 33 % slowdown is detected if "
       "variance is low. Interleave the runs, as `zonequake run --variant` does; otherwise drift over time cannot be "
       "distinguished from a "

@@ -81,6 +81,12 @@ inline constexpr std::array kWorstFirst{kExitInternal, kExitBadInput,  kExitAbor
   return exit_code_of(runs, answer.doubts().empty() ? kExitPassed : kExitUndecided);
 }
 
+// Only the failures that are new since a baseline count. A command that was stopped or refused keeps its code.
+[[nodiscard]] inline int exit_code_of_regressions(const SurviveAnswer& answer, RunVerdict of_release_check) {
+  const int code = exit_code_of(answer);
+  return worse_exit_code(code == kExitFailed ? kExitPassed : code, exit_code_of(of_release_check));
+}
+
 // The answers stand for their runs. A game day that ended early counts as aborted, or undecided if blocked.
 [[nodiscard]] inline int exit_code_of(const GameDayRecord& day, std::span<const SurviveAnswer> answers) {
   int code = day.end == GameDayEnd::kBlocked ? kExitUndecided : kExitAborted;

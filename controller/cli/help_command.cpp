@@ -78,8 +78,8 @@ Result<nlohmann::json> help_json(const std::string& topic) {
 // Returns where the manual has a key, an option or a code, or else what the changelog says of it. May be empty.
 std::string mentions_of(const std::string& word) {
   static constexpr std::string_view kChangelog =
-#include "changelog.inc"  // CMake generates it
 #include "agent/base/text.h"
+#include "changelog.inc"  // CMake generates it
       ;
   const std::string quoted = "`" + word + "`";
   std::vector<std::string> commands;

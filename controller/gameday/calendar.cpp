@@ -8,8 +8,8 @@
 #include <memory>
 #include <set>
 
-#include "agent/toml/toml_document.h"
 #include "agent/os/unique_fd.h"
+#include "agent/toml/toml_document.h"
 
 namespace zq {
 namespace {

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "agent/base/text.h"
 #include "agent/toml/toml_document.h"
 #include "controller/platforms/compose/platform.h"
 #include "controller/platforms/declarations.h"
@@ -12,7 +13,6 @@
 #include "controller/platforms/testbed/testbed.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/file_secrets.h"
-#include "agent/base/text.h"
 
 namespace zq {
 namespace {

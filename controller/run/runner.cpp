@@ -82,6 +82,11 @@ struct RunProgress {
   std::optional<Findings> early;
 };
 
+void note_weak_evidence(const RunContext& run, const Preparation& preparation, const FaultInForce& fault) {
+  run.log.merge(run.hub.series().slow_queries(run.cluster, preparation.plan, fault.at));
+  run.log.merge(assess_boot_units(run.cluster, preparation.plan, preparation.units));
+}
+
 // Runs all phases in order. Afterwards no node is armed, even if a phase has thrown an exception.
 RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   Watch watch(run);
@@ -146,10 +151,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     run.records.update([](RunRecord& record) { record.fault_mono_ns.reset(); });
   }
   run.hub.catch_up();
-  if (injected != nullptr) {
-    run.log.merge(run.hub.series().slow_queries(run.cluster, preparation->plan, injected->at));
-    run.log.merge(assess_boot_units(run.cluster, preparation->plan, preparation->units));
-  }
+  if (injected != nullptr) note_weak_evidence(run, *preparation, *injected);
   auto counters = settle(run, watch, *preparation, injected, !early);
   notify_end();  // only now is it known whether the agents could restart their processes
   if (injected != nullptr) {

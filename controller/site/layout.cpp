@@ -1,8 +1,8 @@
 #include "controller/site/layout.h"
 
 #include <algorithm>
-#include <map>
 #include <filesystem>
+#include <map>
 
 #include "agent/base/text.h"
 

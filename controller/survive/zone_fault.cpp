@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_edit.h"
@@ -14,7 +15,6 @@
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/experiment/survive_spec.h"
 #include "experiments/format/file_secrets.h"
-#include "agent/base/text.h"
 
 namespace zq {
 namespace {

@@ -5,12 +5,12 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
-#include <memory>
 
 #include "agent/base/ip.h"
 #include "agent/base/scope.h"
@@ -93,8 +93,8 @@ struct PlacementConstraint {
 struct SpreadLimit {
   std::string field;
   unsigned max_skew = 1;
-  unsigned min_domains = 1;            // with fewer domains, each may have only `max_skew` instances
-  bool counts_lost = true;             // a lost member's domain still counts, with no instances
+  unsigned min_domains = 1;  // with fewer domains, each may have only `max_skew` instances
+  bool counts_lost = true;   // a lost member's domain still counts, with no instances
   // The MemberFacts::id of those that form the domains. Apps with the same rules share them.
   std::shared_ptr<const std::set<std::string>> members = {};
 };

@@ -2,12 +2,12 @@
 
 #include <filesystem>
 
+#include "agent/base/text.h"
 #include "agent/toml/toml_reader.h"
 #include "controller/systems/registry.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/cluster_parse.h"
 #include "experiments/format/experiment/experiment_parse.h"
-#include "agent/base/text.h"
 
 namespace zq {
 namespace {

@@ -4,13 +4,13 @@
 
 #include "agent/base/list.h"
 #include "agent/base/mutex.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/files.h"
 #include "controller/systems/in_pods.h"
 #include "controller/systems/topology_labels.h"
 #include "controller/systems/trusted_files.h"
-#include "agent/base/text.h"
 
 // One line per system, sorted by name. Each names a folder in this directory that defines zq::FOLDER::kKind.
 #define ZQ_SYSTEMS(SYSTEM) \

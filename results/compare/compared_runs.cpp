@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <set>
 #include <ranges>
+#include <set>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
@@ -283,7 +283,8 @@ RunVerdict Comparison::verdict(bool with_failures) const {
   return is_conclusive() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
 }
 
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, const std::string& cluster) {
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
+                                const std::string& cluster) {
   ZQ_TRY(std::vector<RunRecord> all, store.runs({{}, RunFilter::kAll}));
   if (!cluster.empty()) {
     ZQ_TRY(all, select_runs("cluster=" + cluster, all));

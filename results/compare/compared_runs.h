@@ -93,6 +93,7 @@ Result<std::string> why_left_out(const Store& store, const RunRecord& run);
 // Compares the runs that `arguments` select (see select_runs()), with the baseline first. With one argument, it only
 // measures the runs. If there is a `cluster`, only its runs count. Returns kInput if an argument selects no run, or two
 // select the same run.
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, const std::string& cluster = {});
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
+                                const std::string& cluster = {});
 
 }  // namespace zq::comparison

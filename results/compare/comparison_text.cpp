@@ -329,7 +329,8 @@ std::string render_failures(const Comparison& comparison, std::size_t width, boo
     }
     text += paragraph(fmt::format("{} ({}): {}", letter(side), comparison.arguments[side],
                                   count == 0 ? "no failure found" : plural(count, "failure")),
-                      width, Style::kStrong, color, "") + listed;
+                      width, Style::kStrong, color, "") +
+            listed;
   }
   return text + "\n";
 }

@@ -101,7 +101,8 @@ ReleaseCheck ReleaseCheck::of(const ReleaseResults& before, const ReleaseResults
     };
     for (const auto& [what, has_failed] : step.failed) {
       const bool is_known = earlier.failed.contains(what) && earlier.failed.at(what);
-      if (has_failed) (is_known ? check.still_fails : check.fails_newly).push_back({step.title, what, earlier.is_decided});
+      if (has_failed)
+        (is_known ? check.still_fails : check.fails_newly).push_back({step.title, what, earlier.is_decided});
     }
     for (const auto& [what, has_failed] : earlier.failed) {
       if (has_failed && step.is_decided && has_held(step, what)) check.repaired.push_back({step.title, what});

@@ -39,11 +39,11 @@ enum class CauseKind {
   // These explain wrong writes.
   kLostWork,
   kUnreplicatedWrites,
+  kUnconfirmedWrites,
+  kMisreadError,
+  kMissedMessages,
   kRepeatedRequest,
   kOldState,
-  kUnconfirmedWrites,
-  kMissedMessages,
-  kMisreadError,
   // These are about the instances of a workload, and have no peer.
   kLostPods,
   kFailingPods,

@@ -177,7 +177,7 @@ std::optional<QuotedLog> LogClues::quote_for(const Suspect& suspect) const {
     const bool is_of_quorum = suspect.kind == CauseKind::kLostQuorum && tells_of_lost_quorum(pattern.example) &&
                               std::ranges::contains(suspect.parties, pattern.node, &Party::node);
     const bool is_of_loss = is_its_error && clue.is_repeated() && clue.names_lost_server;
-    // Whoever waits for a lock or a role says so in any words.
+    // A program that waits for a lock or a role says so in any words.
     const bool is_of_waiting =
         suspect.kind == CauseKind::kNoTakeover && clue.is_repeated() && is_log_of_suspect(pattern, suspect);
     return std::tuple(weight_of_last_words(pattern, suspect), is_of_quorum,

@@ -40,8 +40,8 @@ bool does_other_work(const FailureScene& scene, const LinkFacts& facts, const Pa
 }  // namespace
 
 bool are_of_one_program(const FailureScene& scene, const Party& party, const Party& other) {
-  const InstanceRecord *const one = scene.index.find(party), *const another = scene.index.find(other);
-  return have_same_family(party, other) || (one != nullptr && another != nullptr && one->is_replica_of(*another));
+  const InstanceRecord *const instance = scene.index.find(party), *const twin = scene.index.find(other);
+  return have_same_family(party, other) || (instance != nullptr && twin != nullptr && instance->is_replica_of(*twin));
 }
 
 std::vector<Party> surviving_instances_like(const FailureScene& scene, const Party& party) {
@@ -55,7 +55,7 @@ std::vector<Party> surviving_instances_like(const FailureScene& scene, const Par
 bool is_balancer(const FailureScene& scene, const Party& party) {
   std::multiset<std::uint16_t> ports;
   for (const LinkFacts& facts : links_of_party(scene, party)) {
-    if (is_busy_call(facts)) ports.insert(facts.link.to.port);
+    if (is_busy_call(facts) && facts.before.answered() > 0) ports.insert(facts.link.to.port);
   }
   return ports.size() > 1 && ports.count(*ports.begin()) == ports.size();
 }
@@ -83,7 +83,7 @@ bool has_only_followers(const FailureScene& scene, const LinkFacts& facts) {
     bool follows = false;
     for (const LinkFacts& own : links_of_party(scene, server)) {
       if (own.link.to.port != link.to.port || own.link.peer == server) continue;
-      if (own.link.inbound ? own.link.peer == link.peer : own.link.peer != link.peer) return false;
+      if (own.link.inbound ? own.link.peer.node == link.peer.node : own.link.peer != link.peer) return false;
       follows |= !own.link.inbound && own.now.established + own.now.connecting + own.now.attempts > 0;
     }
     if (!follows) return false;

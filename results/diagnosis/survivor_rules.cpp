@@ -52,7 +52,8 @@ double growth_of_requests(const FailureScene& scene, const Party& party) {
   return std::max(kUsualGrowth, before > 0 ? now / before : 0);
 }
 
-// More calls are no sign of a lock if the program has lost a cache, or repeats what a crippled store refuses.
+// More calls are no sign of a lock if they are just those of the lost instance, if the program has lost a cache, or if
+// it repeats what a crippled store refuses.
 bool keeps_asking(const FailureScene& scene, const CallsOfProgram& calls) {
   if (calls.survivors.empty() || calls.before == 0) return false;
   const Party& first = calls.survivors.front()->link.party;
@@ -60,6 +61,7 @@ bool keeps_asking(const FailureScene& scene, const CallsOfProgram& calls) {
     return facts.crossed_fault && (!facts.link.inbound || scene.are_peers(facts.link.party, facts.link.peer));
   };
   return calls.now >= kGrowthOfPolling * growth_of_requests(scene, first) * calls.before &&
+         calls.now >= kLeadOfActive * (calls.before + traffic_of(calls.lost->before)) &&
          std::ranges::none_of(links_of_party(scene, first), has_lost_its_peer) &&
          std::ranges::none_of(links_of_party(scene, calls.lost->link.party), has_lost_its_peer);
 }

@@ -12,6 +12,7 @@
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "results/diagnosis/dependency_text.h"
 #include "results/records/digest.h"
 #include "results/records/gate_records.h"
@@ -23,7 +24,6 @@
 #include "results/report/report_model.h"
 #include "results/report/run_json.h"
 #include "results/report/run_report.h"
-#include "agent/base/text.h"
 
 namespace zq {
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <optional>
 
 #include "results/report/html_template.h"
 #include "results/store/log_mask.h"

@@ -8,10 +8,10 @@
 #include <set>
 
 #include "agent/base/list.h"
+#include "experiments/format/cluster/cluster.h"
 #include "results/answer/stored_answer.h"
 #include "results/report/alerts.h"
 #include "results/report/table.h"
-#include "experiments/format/cluster/cluster.h"
 
 namespace zq {
 namespace {

@@ -14,8 +14,8 @@
 #include <thread>
 
 #include "agent/base/text.h"
-#include "agent/os/unique_fd.h"
 #include "agent/os/file.h"
+#include "agent/os/unique_fd.h"
 
 namespace zq {
 

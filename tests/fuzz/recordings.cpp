@@ -4,6 +4,7 @@
 #include "experiments/format/recording/curl_command.h"
 #include "experiments/format/recording/har.h"
 #include "experiments/format/recording/import.h"
+#include "experiments/format/recording/journey_writer.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

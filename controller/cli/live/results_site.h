@@ -5,9 +5,9 @@
 
 #include "experiments/format/experiment/deviations.h"
 #include "results/server/server.h"
+#include "results/store/database.h"
 #include "results/store/game_days.h"
 #include "results/store/log_mask.h"
-#include "results/store/database.h"
 
 namespace zq {
 

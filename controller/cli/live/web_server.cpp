@@ -7,21 +7,21 @@
 #include <unistd.h>
 
 #include <array>
-#include <nlohmann/json.hpp>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "agent/base/base64.h"
 #include "agent/base/ip.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/live/texts.h"
 #include "controller/cli/result_files.h"
 #include "controller/cli/terminal.h"
-#include "controller/run/signals/secrets.h"
-#include "agent/os/file.h"
 #include "controller/fleet/credentials.h"
+#include "controller/run/signals/secrets.h"
 
 namespace zq {
 namespace {
@@ -67,7 +67,8 @@ Result<std::string> random_folder() {
 // Without a place to keep it, the name is new each time.
 Result<std::string> lasting_folder(const std::string& db) {
   std::error_code error;
-  const std::string results = ResultsServer::is_address(db) ? db : std::filesystem::weakly_canonical(db, error).string();
+  const std::string results =
+      ResultsServer::is_address(db) ? db : std::filesystem::weakly_canonical(db, error).string();
   const std::filesystem::path file =
       std::filesystem::path(audit_path()).replace_filename(fmt::format("serve-{:x}", short_hash(results)));
   if (Result<std::string> kept = read_file(file); kept && kept->size() > kShortestToken) return kept;

@@ -7,10 +7,10 @@
 
 #include "agent/os/http_server.h"
 #include "agent/os/thread.h"
+#include "controller/cli/live/results_site.h"
 #include "controller/cli/live/runs.h"
 #include "controller/run/judging.h"
 #include "results/store/log_mask.h"
-#include "controller/cli/live/results_site.h"
 
 namespace zq {
 

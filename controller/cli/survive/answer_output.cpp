@@ -7,11 +7,11 @@
 #include "agent/base/json.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/terminal.h"
+#include "results/compare/release_text.h"
 #include "results/report/html.h"
 #include "results/report/run_json.h"
 #include "results/report/run_summary.h"
 #include "results/store/logs.h"
-#include "results/compare/release_text.h"
 
 namespace zq {
 namespace {
@@ -51,9 +51,7 @@ Result<int> publish_answer(const SurviveArguments& arguments, const Survival& su
   int code = exit_code_of(survival);
   if (arguments.baseline_results) {
     ZQ_TRY(const RunVerdict verdict, add_release_check(arguments, document, files));
-    // A command that was stopped or refused keeps its code.
-    if (arguments.variants.fail_on == "regression" && code == kExitFailed) code = kExitPassed;
-    if (arguments.variants.fail_on == "regression") code = worse_exit_code(code, exit_code_of(verdict));
+    if (arguments.variants.fail_on == "regression") code = exit_code_of_regressions(survival, verdict);
   }
   if (arguments.json) ZQ_RETURN_IF_ERROR(print_answer_json(arguments, document, survival, store));
 

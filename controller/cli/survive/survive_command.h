@@ -9,8 +9,8 @@
 #include "controller/cli/survive/request_arguments.h"
 #include "controller/cli/variants.h"
 #include "experiments/format/experiment/survive_spec.h"
-#include "results/records/fix.h"
 #include "results/compare/release_check.h"
+#include "results/records/fix.h"
 
 namespace zq {
 

@@ -14,6 +14,7 @@
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
 #include "controller/platforms/compose/inputs.h"
+#include "controller/platforms/compose/model_yaml.h"
 #include "controller/platforms/compose/project_secrets.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/platforms/compose/stores.h"
@@ -25,7 +26,6 @@
 #include "experiments/format/recording/import.h"
 #include "results/records/replicas.h"
 #include "results/store/redact.h"
-#include "controller/platforms/compose/model_yaml.h"
 
 namespace zq::compose {
 namespace {
@@ -227,7 +227,9 @@ Result<std::vector<std::string>> targets_of_arguments(const std::vector<std::str
   std::erase_if(targets, names_steps);
   for (const std::string& path : arguments | std::views::filter(names_steps)) {
     ZQ_TRY(const std::string text,
-           names_service_file(path) ? read_text_file(path) : import_recording(path).transform([](const ImportedSteps& steps) { return steps.text; }));
+           names_service_file(path)
+               ? read_text_file(path)
+               : import_recording(path).transform([](const ImportedSteps& steps) { return steps.text; }));
     ZQ_TRY(const TomlValue document, parse_toml(text, path));
     TomlReport report(text);  // parsing the services reports their mistakes
     TomlTable root(document, "", report);

@@ -43,9 +43,10 @@ class NetworkOwners {
     for (Container& container : containers_) {
       // The services db-1 and db_1 would give their nodes one name.
       const std::string plain = plain_name(container.service, NameRule::kPlain);
-      container.has_namesake = plain != container.service && std::ranges::any_of(containers_, [&](const Container& other) {
-        return other.service != container.service && plain_name(other.service, NameRule::kPlain) == plain;
-      });
+      container.has_namesake =
+          plain != container.service && std::ranges::any_of(containers_, [&](const Container& other) {
+            return other.service != container.service && plain_name(other.service, NameRule::kPlain) == plain;
+          });
       if (container.owns_network) container.node = container.name();
     }
     for (std::size_t i = 0; i < containers_.size(); ++i) {

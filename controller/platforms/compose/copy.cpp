@@ -8,9 +8,9 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/os/clocks.h"
+#include "controller/platforms/compose/own_container.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/link_image.h"
-#include "controller/platforms/compose/own_container.h"
 
 namespace zq::compose {
 namespace {
@@ -120,7 +120,8 @@ class ModelCopier {
     service.erase("pre_start");
     for (std::size_t i = 0; i < hooks.size(); ++i) {
       const bool is_own = json_bool(hooks[i], {"per_replica"}).value_or(false);
-      const std::string name = fmt::format("{}.pre-start-{}", is_own ? replica_service(container) : container.service, i + 1);
+      const std::string name =
+          fmt::format("{}.pre-start-{}", is_own ? replica_service(container) : container.service, i + 1);
       if (!copy_["services"].contains(name)) copy_["services"][name] = job_for_hook(hooks[i], service);
       service["depends_on"][name] = {{"condition", "service_completed_successfully"}};
     }
@@ -284,7 +285,8 @@ Status start_holders(const ComposeSpec& spec, const json& model, const Call& cal
     if (foreign.empty()) continue;
     return fail(ErrorCode::kInput, "another project is called {}; set COMPOSE_PROJECT_NAME to a new name", project);
   }
-  if (!OwnContainer::find()) ZQ_RETURN_IF_ERROR(engine.docker({"import", "-", holder_image(project)}, {.input = link_image()}));
+  if (!OwnContainer::find())
+    ZQ_RETURN_IF_ERROR(engine.docker({"import", "-", holder_image(project)}, {.input = link_image()}));
   std::vector<std::string> holders;
   for (const auto& entry : model["services"].items()) {
     if (text_at(entry.value(), {"labels", kRoleLabel}) == "holder") holders.push_back(entry.key());

@@ -9,9 +9,9 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
+#include "controller/platforms/compose/own_container.h"
 #include "controller/systems/common/json.h"
 #include "results/store/redact.h"
-#include "controller/platforms/compose/own_container.h"
 
 namespace zq::compose {
 namespace {
@@ -67,16 +67,16 @@ Result<std::vector<std::string>> find_compose() {
 }  // namespace
 
 Status check_engine(const std::string& host, const nlohmann::json& info) {
-  const auto refuse = [&](std::string_view why, const char* remedy = "run zonequake from its image; see `zonequake help image`") {
-    return fail(ErrorCode::kRefused,
-                "cannot use the Docker engine at {}: {}; {}",
-                host, why, remedy);
+  const auto refuse = [&](std::string_view why,
+                          const char* remedy = "run zonequake from its image; see `zonequake help image`") {
+    return fail(ErrorCode::kRefused, "cannot use the Docker engine at {}: {}; {}", host, why, remedy);
   };
   if (!host.starts_with("unix://")) return refuse("it is no Unix socket, and agents must start beside the containers");
   if (text_at(info, {"OperatingSystem"}).starts_with("Docker Desktop") && !OwnContainer::find())
     return refuse("Docker Desktop runs its containers in a virtual machine, which agents cannot enter");
   if (contains(json_list(info, {"SecurityOptions"}), nlohmann::json("name=rootless")))
-    return refuse("it is rootless, so its containers' networks and files are in namespaces of another user", "use Docker Engine as root");
+    return refuse("it is rootless, so its containers' networks and files are in namespaces of another user",
+                  "use Docker Engine as root");
   return {};
 }
 

@@ -8,10 +8,10 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/platforms/compose/containers.h"
-#include "controller/systems/trusted_files.h"
 #include "agent/os/file.h"
 #include "agent/toml/toml_document.h"
+#include "controller/platforms/compose/containers.h"
+#include "controller/systems/trusted_files.h"
 
 namespace zq::compose {
 namespace {

@@ -21,8 +21,7 @@ struct VariableFiles {
 
 // Applies check_trusted() to the Compose files, to those that they include or extend, and to all their files of
 // variables and labels, which it returns. Also fails with kInput if a Compose file is missing or no YAML.
-Result<VariableFiles> check_project_files(const std::vector<std::string>& files,
-                                                     const Interpolate& interpolate);
+Result<VariableFiles> check_project_files(const std::vector<std::string>& files, const Interpolate& interpolate);
 
 // Applies check_trusted() to the model's Dockerfiles on this machine.
 Status check_dockerfiles(const nlohmann::json& model);

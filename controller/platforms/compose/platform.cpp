@@ -5,6 +5,7 @@
 
 #include "agent/base/url.h"
 #include "agent/os/file.h"
+#include "agent/toml/toml_document.h"
 #include "controller/platforms/compose/cluster.h"
 #include "controller/platforms/compose/container_events.h"
 #include "controller/platforms/compose/container_programs.h"
@@ -21,7 +22,6 @@
 #include "controller/systems/client_libraries.h"
 #include "controller/systems/files.h"
 #include "results/records/replicas.h"
-#include "agent/toml/toml_document.h"
 
 namespace zq::compose {
 namespace {

@@ -15,12 +15,12 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/file.h"
+#include "agent/toml/toml_document.h"
 #include "controller/platforms/compose/containers.h"
 #include "controller/systems/common/json.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/plain_words.h"
 #include "results/store/redact.h"
-#include "agent/toml/toml_document.h"
 
 namespace zq::compose {
 namespace {

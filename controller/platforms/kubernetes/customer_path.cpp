@@ -11,11 +11,11 @@
 #include "controller/inspect/query_once.h"
 #include "controller/platforms/declarations.h"
 #include "controller/platforms/kubernetes/entry_points.h"
+#include "controller/platforms/kubernetes/route_listing.h"
 #include "controller/platforms/kubernetes/service_requests.h"
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "experiments/format/cluster/service_parse.h"
-#include "controller/platforms/kubernetes/route_listing.h"
 
 namespace zq::kubernetes {
 namespace {

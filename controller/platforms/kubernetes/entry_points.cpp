@@ -147,7 +147,8 @@ class EntryFinder {
       // A ListenerSet adds its listeners to the addresses of a Gateway.
       const json listeners = referred_to(parent, listing_.name, is_set ? objects.listener_sets : objects.gateways);
       const json* const of_set = json_at(listeners, {"spec", "parentRef"});
-      const json gateway = of_set == nullptr ? listeners : referred_to(*of_set, object_namespace(listeners), objects.gateways);
+      const json gateway =
+          of_set == nullptr ? listeners : referred_to(*of_set, object_namespace(listeners), objects.gateways);
       std::string host = text_at(first_at(route, {"spec", "hostnames"}), {});
       Frontend front{text_at(of_set == nullptr ? parent : *of_set, {"name"}), balancers_of(gateway)};
       for (const json& listener : json_list(listeners, {"spec", "listeners"})) {

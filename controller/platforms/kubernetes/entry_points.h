@@ -8,7 +8,7 @@ namespace zq::kubernetes {
 
 // Arrays of objects. Any of them may be left empty.
 struct EntryObjects {
-  nlohmann::json ingresses = {}, routes = {};  // of the namespace
+  nlohmann::json ingresses = {}, routes = {};        // of the namespace
   nlohmann::json gateways = {}, listener_sets = {};  // the parents of the routes, and those of the sets
 };
 

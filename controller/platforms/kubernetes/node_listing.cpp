@@ -206,8 +206,7 @@ class Drafter {
   void add_notes() {
     for (const auto& [what, names] : noted_)
       draft_.notes.push_back(fmt::format("some nodes ({}) {}", join_first(names, kNamedNodes), what));
-    if (ports_.empty() && listing_.expects_agents)
-      draft_.notes.push_back(describe_missing_agents(listing_));
+    if (ports_.empty() && listing_.expects_agents) draft_.notes.push_back(describe_missing_agents(listing_));
   }
 
   const Listing& listing_;

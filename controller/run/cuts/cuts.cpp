@@ -26,7 +26,7 @@ constexpr Nanos kCutsPollEach = milliseconds(4);
 constexpr Nanos kIdleTime = milliseconds(1200);
 // A worker may talk to the store only after the response. Background traffic may never pause.
 constexpr Nanos kQuietInLearning = milliseconds(250), kQuietAfterJourney = milliseconds(25), kLongestTail = seconds(1);
-constexpr Nanos kLongestSilence = kPatienceOfTurn - seconds(2);
+constexpr Nanos kLongestSilence = kExtraTimeOfTurn - seconds(2);
 constexpr Nanos kPauseAfterFailure = milliseconds(200);
 // A client reports each turn, unless it has died.
 constexpr Nanos kLongestTurn = std::chrono::minutes(5);
@@ -117,8 +117,8 @@ class Cutter {
     return JourneyExchanges(idle_, journeys);
   }
 
-  // `patience` is how long to wait for further messages after the response.
-  Result<Journey> take_journey(const std::optional<CutChoice>& choice, Nanos patience) {
+  // `tail` is how long to wait for further messages after the response.
+  Result<Journey> take_journey(const std::optional<CutChoice>& choice, Nanos tail) {
     Journey journey;
     const MonoTime began = run_.clock.now();
     MonoTime latest = began;
@@ -129,23 +129,24 @@ class Cutter {
       ZQ_RETURN_IF_ERROR(watch_.wait(run_.clock.now() + kCutsPollEach, {}));
       const MonoTime now = run_.clock.now();
       const std::optional<std::string> failure = run_.hub.clients().turn().failure;
-      bool has_given_up = failure && !ended && is_cut;
+      bool has_stopped_waiting = failure && !ended && is_cut;
       if (failure && !ended) ended = latest = now;
       for (const SeenMessage& message : gate_.take()) {
         journey.messages.push_back(message);
         latest = now;
-        has_given_up |= is_cut && message.kind == SeenMessage::Kind::kClose && message.client == journey.lost->client;
+        has_stopped_waiting |=
+            is_cut && message.kind == SeenMessage::Kind::kClose && message.client == journey.lost->client;
         if (!choice || !message.is_hit || (message.kind == SeenMessage::Kind::kReply) != choice->loses_reply) continue;
         journey.lost = message;
         is_cut = true;
       }
       journey.has_outwaited_silence |= is_cut && now >= journey.lost->at + kLongestSilence;
-      if (is_cut && (!choice->is_silent || has_given_up || journey.has_outwaited_silence)) {
+      if (is_cut && (!choice->is_silent || has_stopped_waiting || journey.has_outwaited_silence)) {
         ZQ_RETURN_IF_ERROR(gate_.reset(journey.lost->client));
         is_cut = false;
         latest = now;
       }
-      const Nanos quiet = journey.lost ? kQuietAfterJourney : patience;
+      const Nanos quiet = journey.lost ? kQuietAfterJourney : tail;
       if (ended && !is_cut && now >= std::min(latest + quiet, *ended + quiet + kLongestTail)) {
         journey.failure = failure.value_or("");
         return journey;

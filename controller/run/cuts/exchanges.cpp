@@ -25,13 +25,13 @@ MessagePattern pattern_of_request(const MessageHead& head) {
 }
 
 // The padding of short requests does not count.
-double likeness_of_requests(const MessageHead& one, const MessageHead& other) {
-  const std::size_t length = is_encrypted_record(one) ? kHeaderOfRecord : one.size();
+double likeness_of_requests(const MessageHead& request, const MessageHead& other) {
+  const std::size_t length = is_encrypted_record(request) ? kHeaderOfRecord : request.size();
   std::size_t compared = 0, equal = 0;
   for (std::size_t at = 0; at < length; ++at) {
-    if (one[at] == 0 && other[at] == 0) continue;
+    if (request[at] == 0 && other[at] == 0) continue;
     ++compared;
-    if (one[at] == other[at]) ++equal;
+    if (request[at] == other[at]) ++equal;
   }
   return compared == 0 ? 1 : static_cast<double>(equal) / static_cast<double>(compared);
 }

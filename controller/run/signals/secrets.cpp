@@ -4,11 +4,11 @@
 #include <string_view>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/os/file.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
-#include "agent/base/text.h"
-#include "agent/os/file.h"
 
 namespace zq {
 namespace {
@@ -19,9 +19,7 @@ constexpr std::size_t kShortestPasswordPart = 6;
 
 }  // namespace
 
-Result<std::string> read_small_file(const std::string& path) {
-  return read_file(path, kMostMibOfSmallFile);
-}
+Result<std::string> read_small_file(const std::string& path) { return read_file(path, kMostMibOfSmallFile); }
 
 Result<std::string> read_secret(const std::string& reference, const FindSecret& find) {
   constexpr std::string_view kFile = "file:", kEnvironment = "env:";

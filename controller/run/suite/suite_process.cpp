@@ -10,9 +10,9 @@
 #include <fstream>
 
 #include "agent/base/text.h"
-#include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/netns.h"
+#include "controller/run/clock.h"
 #include "controller/run/suite/junit_file.h"
 #include "experiments/format/plain_words.h"
 #include "results/store/redact.h"
@@ -82,12 +82,12 @@ Result<SuiteProof> prove_suite(const std::string& command, const ClientPlace& pl
                                const std::function<void(const std::string&)>& announce,
                                const std::function<Status()>& pause) {
   const auto await = [&](const SuiteProcess& process, Nanos time) -> Status {
-    for (const MonoTime deadline = mono_now() + time; !process.has_ended() && mono_now() < deadline;)
+    for (const MonoTime deadline = real_clock.now() + time; !process.has_ended() && real_clock.now() < deadline;)
       ZQ_RETURN_IF_ERROR(pause());
     return {};
   };
   announce("running the test suite without a fault");
-  const MonoTime began = mono_now();
+  const MonoTime began = real_clock.now();
   ZQ_TRY(SuiteProcess usual, SuiteProcess::start(command, place));
   ZQ_RETURN_IF_ERROR(await(usual, kLongestSuite));
   const SuiteRun run = usual.finish();
@@ -96,7 +96,7 @@ Result<SuiteProof> prove_suite(const std::string& command, const ClientPlace& pl
   if (run.has_failed())
     return SuiteProof{fmt::format("it fails without any fault: {}{}", describe_suite_failure(run), usual.last_lines())};
 
-  SuiteProof proof{.took = mono_now() - began};
+  SuiteProof proof{.took = real_clock.now() - began};
   announce("running it again while it cannot reach anything, to see that it can fail");
   ZQ_TRY(SuiteProcess offline, SuiteProcess::start(command, place, /*is_offline=*/true));
   ZQ_RETURN_IF_ERROR(await(offline, proof.time_allowed()));

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "agent/os/client_place.h"
 #include "agent/os/subprocess.h"
-#include "agent/query/client_process.h"
 #include "results/records/suite.h"
 
 namespace zq {

@@ -290,7 +290,7 @@ class FactReader {
   Facts& facts_;
   json nodes_;
   PlacementReader placement_{nodes_};
-  std::map<std::string, std::size_t> member_by_id_;  // positions in Facts::members
+  std::map<std::string, std::size_t> member_by_id_;                             // positions in Facts::members
   std::map<std::pair<std::string, std::string>, const json*> volume_by_claim_;  // the bound ones
   WorkloadObjects objects_;
   std::vector<PodWorkload> workloads_;  // they point into objects_

@@ -1,4 +1,5 @@
-// Finds what a label selector matches without trying every object, which would take quadratic time in a large namespace.
+// Finds what a label selector matches without trying every object, which would take quadratic time in a large
+// namespace.
 #pragma once
 
 #include <vector>

@@ -28,7 +28,8 @@ std::optional<double> budget_amount(const json& budget, const char* key, double 
 }
 
 // Returns the pods of the workloads that have the Service or the budget in that list.
-PodList pods_behind(const json* object, std::vector<const json*> PodWorkload::* list, std::span<const PodWorkload> all) {
+PodList pods_behind(const json* object, std::vector<const json*> PodWorkload::* list,
+                    std::span<const PodWorkload> all) {
   PodList pods;
   for (const PodWorkload& other : all) {
     if (contains(other.*list, object)) pods.append_range(other.pods);
@@ -51,7 +52,9 @@ bool budget_asks_for_majority(const json& budget, const PodWorkload& workload, c
 // Without a budget, nothing tells a quorum from independent replicas. Two members gain nothing by voting, and a single
 // ready one has standbys.
 bool may_be_quorum(const PodWorkload& workload, std::span<const PodWorkload> all) {
-  const auto asks = [&](const json* budget) { return budget_asks_for_majority(*budget, workload, pods_behind(budget, &PodWorkload::budgets, all)); };
+  const auto asks = [&](const json* budget) {
+    return budget_asks_for_majority(*budget, workload, pods_behind(budget, &PodWorkload::budgets, all));
+  };
   if (!workload.budgets.empty()) return std::ranges::any_of(workload.budgets, asks);
   PodList members = workload.pods;
   for (const PodWorkload& other : all) {
@@ -116,8 +119,9 @@ void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> a
   for (const json* service : workload.services) {
     const auto is_endpoint = [&](const json* pod) { return service_selects(*service, object_labels(*pod)); };
     // Like a headless Service, one for a single pod only gives a member a stable address.
-    const bool keeps_unready = json_bool(*service, {"spec", "publishNotReadyAddresses"}) == true &&
-                               balances_over_nodes(service) && std::ranges::count_if(pods_behind(service, &PodWorkload::services, all), is_endpoint) > 1;
+    const bool keeps_unready =
+        json_bool(*service, {"spec", "publishNotReadyAddresses"}) == true && balances_over_nodes(service) &&
+        std::ranges::count_if(pods_behind(service, &PodWorkload::services, all), is_endpoint) > 1;
     if (!keeps_unready && !ServiceState::parse(*service).is_pinned) continue;
     for (const json* pod : workload.pods) {
       if (is_endpoint(pod)) app.kept_endpoints[object_name(*service)].push_back(text_at(*pod, {"spec", "nodeName"}));

@@ -123,7 +123,8 @@ void PlacementReader::read(const PodList& pods, const LabelIndex& neighbours, Ap
   read_containers(pod, app);
   const auto [excluded, is_new] = excluded_.try_emplace(rules_for_nodes(pod));
   for (std::size_t i = 0; is_new && i < nodes_.size(); ++i) {
-    if (!selects_node(pod, nodes_[i]) || !tolerates_node(pod, nodes_[i])) excluded->second.insert(object_name(nodes_[i]));
+    if (!selects_node(pod, nodes_[i]) || !tolerates_node(pod, nodes_[i]))
+      excluded->second.insert(object_name(nodes_[i]));
   }
   app.excluded = excluded->second;
   app.replaced_after = seconds_until_eviction(pod, kUnreachableTaint);
@@ -133,8 +134,8 @@ void PlacementReader::read(const PodList& pods, const LabelIndex& neighbours, Ap
       return selects(json_at(rule, {"labelSelector"}), object_labels(*other));
     };
     if (!rule.contains("labelSelector")) return false;  // it selects no pod
-    const bool is_own =
-        std::ranges::all_of(pods, is_selected) && neighbours.selected_by(json_at(rule, {"labelSelector"})).size() == pods.size();
+    const bool is_own = std::ranges::all_of(pods, is_selected) &&
+                        neighbours.selected_by(json_at(rule, {"labelSelector"})).size() == pods.size();
     if (!is_own || rule.contains("namespaces") || rule.contains("namespaceSelector"))
       add_once(app.unknown, fmt::format("its {} selects other pods than its own", what));
     return is_own;

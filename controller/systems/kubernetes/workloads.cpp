@@ -34,7 +34,8 @@ void add_selecting_objects(const WorkloadObjects& objects, std::vector<PodWorklo
       workloads[i].services.push_back(&service);
   }
   for (const json& budget : objects.budgets) {
-    for (const std::size_t i : by_namespace[object_namespace(budget)].selected_by(json_at(budget, {"spec", "selector"})))
+    for (const std::size_t i :
+         by_namespace[object_namespace(budget)].selected_by(json_at(budget, {"spec", "selector"})))
       workloads[i].budgets.push_back(&budget);
   }
 }
@@ -46,7 +47,8 @@ void name_workloads(std::vector<PodWorkload>& workloads) {
     std::set<std::string>& taken = by_namespace[workload.name_space];
     const std::string stem = plain_name(workload.owner.name, NameRule::kPlain);
     workload.name = unused_name(stem, NameRule::kPlain, {});
-    if (taken.contains(workload.name)) workload.name = unused_name(stem, NameRule::kPlain, {taken.begin(), taken.end()});
+    if (taken.contains(workload.name))
+      workload.name = unused_name(stem, NameRule::kPlain, {taken.begin(), taken.end()});
     taken.insert(workload.name);
   }
 }

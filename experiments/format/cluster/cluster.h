@@ -15,11 +15,11 @@
 #include "agent/base/impairment.h"
 #include "agent/base/ip.h"
 #include "agent/base/template.h"
+#include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/toml/position.h"
 #include "experiments/format/cluster/system_traits.h"
 #include "experiments/format/expression/selector.h"
-#include "agent/base/text.h"
 
 namespace zq {
 

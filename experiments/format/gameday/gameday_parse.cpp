@@ -10,12 +10,12 @@
 #include <utility>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/toml_reader.h"
 #include "experiments/format/cluster/notice_parse.h"
 #include "experiments/format/expression/toml_language.h"
 #include "experiments/format/file_secrets.h"
 #include "experiments/format/gameday/timezone.h"
-#include "agent/base/text.h"
 
 namespace zq {
 namespace {

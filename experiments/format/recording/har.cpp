@@ -144,27 +144,16 @@ std::vector<Part> parse_multipart(std::string_view body) {
 Result<std::vector<Exchange>> parse_har(std::string_view text, const ReadAttachment& read_attachment) {
   std::multimap<std::string, Exchange> by_start;  // a browser lists a request when it has ended
   std::size_t entries = 0;
-  const auto take_entry = [&](int depth, json::parse_event_t event, json& parsed) {
-    if (depth > kDeepestJson) throw std::length_error("its JSON is nested too deeply");
-    if (depth != kDepthOfEntry || event != json::parse_event_t::object_end || !parsed.contains("request")) return true;
-    if (++entries > kMostRequests) throw std::length_error(fmt::format("it has more than {} requests", kMostRequests));
-    if (std::optional<Exchange> exchange = exchange_of_entry(parsed, read_attachment))
-      by_start.emplace(har_text(parsed, "startedDateTime"), *std::move(exchange));
-    return false;
+  const auto take_entry = [&](json& entry) -> Result<bool> {
+    if (!entry.contains("request")) return false;
+    if (++entries > kMostRequests) return fail(ErrorCode::kInput, "it has more than {} requests", kMostRequests);
+    if (std::optional<Exchange> exchange = exchange_of_entry(entry, read_attachment))
+      by_start.emplace(har_text(entry, "startedDateTime"), *std::move(exchange));
+    return true;
   };
-  try {
-    const json rest = json::parse(text, take_entry);
-    if (!har_member(har_member(rest, "log"), "entries").is_array())
-      return fail(ErrorCode::kInput, "it is JSON, but no HAR file, which has its requests in log.entries");
-  } catch (const json::parse_error& error) {
-    // The library's message quotes the file, which has passwords.
-    return fail(ErrorCode::kInput, "it is not valid JSON in UTF-8{}; save the recording again",
-                error.byte > text.size() ? ", as it ends too early" : fmt::format(" at byte {}", error.byte));
-  } catch (const json::out_of_range&) {
-    return fail(ErrorCode::kInput, "it has a number that is too large");
-  } catch (const std::length_error& limit) {
-    return fail(ErrorCode::kInput, "{}", limit.what());
-  }
+  ZQ_TRY(const json rest, parse_json_in_parts(text, kDepthOfEntry, take_entry));
+  if (!har_member(har_member(rest, "log"), "entries").is_array())
+    return fail(ErrorCode::kInput, "it is JSON, but no HAR file, which has its requests in log.entries");
   return by_start | std::views::values | std::views::as_rvalue | std::ranges::to<std::vector>();
 }
 

@@ -4,10 +4,11 @@
 #include <filesystem>
 
 #include "agent/base/text.h"
+#include "agent/os/file.h"
 #include "agent/toml/toml_document.h"
 #include "experiments/format/recording/curl_command.h"
 #include "experiments/format/recording/har.h"
-#include "agent/os/file.h"
+#include "experiments/format/recording/journey_writer.h"
 
 namespace zq {
 namespace {

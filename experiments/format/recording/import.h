@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "agent/base/error.h"
-#include "experiments/format/recording/recording.h"
 
 namespace zq {
 
@@ -26,8 +25,5 @@ struct ImportedSteps {
 
 // The argument must pass names_recording(). Fails with kInput, and quotes nothing of the recording.
 Result<ImportedSteps> import_recording(const std::string& argument);
-
-// `name` is that of the service, and may be empty.
-Result<ImportedSteps> steps_of_recording(std::vector<recording::Exchange> recorded, const std::string& name);
 
 }  // namespace zq

@@ -1,4 +1,5 @@
-// Chooses the requests of a visit that its write needs, ties their values together, and writes them as steps.
+#include "experiments/format/recording/journey_writer.h"
+
 #include <absl/strings/ascii.h>
 #include <fmt/ranges.h>
 
@@ -16,7 +17,6 @@
 #include "experiments/format/cluster/service_parse.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/plain_words.h"
-#include "experiments/format/recording/import.h"
 #include "experiments/format/recording/value_source.h"
 #include "experiments/format/recording/visit.h"
 

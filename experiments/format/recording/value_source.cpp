@@ -275,7 +275,8 @@ std::optional<std::string> expression_for_link(const Response& response, const s
     const std::string_view target = before.substr(link + kTarget.size());
     if (!target.starts_with('/') && !target.starts_with(base + "/")) continue;
     return fmt::format(
-        R"(.body | capture("href=.(https?://[^/]*)?(?<v>/[^\"]*)((?!</a>|href=)[\\s\\S]){{0,{}}}?" + $unique).v | gsub("&amp;"; "&"))",
+        R"(.body | capture("href=.(https?://[^/]*)?(?<v>/[^\"]*)((?!</a>|href=)[\\s\\S]){{0,{}}}?" + $unique).v)"
+        R"( | gsub("&amp;"; "&"))",
         kLongestLink);
   }
   return std::nullopt;

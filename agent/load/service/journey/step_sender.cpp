@@ -138,7 +138,7 @@ json StepSender::first_values(const UserSession& session, const std::string& uni
 
 Nanos StepSender::timeout_of(const JourneyStep& step) const {
   const bool is_turn = query_.service().has_turn() && !query_.service().reads_back();
-  return std::chrono::milliseconds(step.timeout_ms()) + (is_turn ? kPatienceOfTurn : Nanos{});
+  return std::chrono::milliseconds(step.timeout_ms()) + (is_turn ? kExtraTimeOfTurn : Nanos{});
 }
 
 std::shared_ptr<UserSession> StepSender::new_session(std::size_t caller) {

@@ -15,31 +15,32 @@ struct zq_tcp_start {
   __u8 length, flags;
 };
 
-struct zq_connection {
+struct zq_conversation {
   struct zq_message_head previous;
   __u64 sent_ns;
   __u32 next_sequence;  // of the client
   __u8 has_sent, awaits_reply, state;
 };
 
-struct zq_segment {
+struct zq_spoken_segment {
   struct zq_firewall_endpoint client;
   __u32 sequence, data_at, size;
   __u8 flags;
 };
 
 ZQ_MAP(ports, BPF_MAP_TYPE_HASH, __u16, __u8, 256, 0);
-ZQ_MAP(connections, BPF_MAP_TYPE_LRU_HASH, struct zq_firewall_endpoint, struct zq_connection, 16384, 0);
+ZQ_MAP(connections, BPF_MAP_TYPE_LRU_HASH, struct zq_firewall_endpoint, struct zq_conversation, 16384, 0);
 struct {
   __uint(type, BPF_MAP_TYPE_RINGBUF);
   __uint(max_entries, 1 << 23);
 } messages SEC(".maps");
 
 struct zq_message_aim aim = {};
-static const struct zq_connection new_connection = {};
+static const struct zq_conversation new_connection = {};
 
 // Returns whether it is a segment between one of the store's ports and another container.
-static __always_inline bool read_segment(struct __sk_buff* skb, bool is_from_client, struct zq_segment* segment) {
+static __always_inline bool read_segment(struct __sk_buff* skb, bool is_from_client,
+                                         struct zq_spoken_segment* segment) {
   struct zq_firewall_address from, to;
   __u32 transport;
   struct iphdr ip;
@@ -79,14 +80,14 @@ static __always_inline bool matches(const struct zq_message_pattern* pattern, co
   return difference == 0;
 }
 
-static __always_inline void report(struct zq_message* message, const struct zq_segment* segment, __u8 kind) {
+static __always_inline void report(struct zq_message* message, const struct zq_spoken_segment* segment, __u8 kind) {
   message->at_ns = bpf_ktime_get_ns();
   message->client = segment->client;
   message->kind = kind;
   bpf_ringbuf_output(&messages, message, sizeof *message, BPF_RB_NO_WAKEUP);
 }
 
-static __always_inline bool is_aimed_at(const struct zq_message_head* head, const struct zq_connection* connection) {
+static __always_inline bool is_aimed_at(const struct zq_message_head* head, const struct zq_conversation* connection) {
   if (!aim.is_armed || !matches(&aim.request, head) || !matches(&aim.previous, &connection->previous)) return false;
   if (aim.passes > 0) {
     --aim.passes;
@@ -98,12 +99,12 @@ static __always_inline bool is_aimed_at(const struct zq_message_head* head, cons
 
 SEC("cgroup_skb/ingress")
 int zq_from_client(struct __sk_buff* skb) {
-  struct zq_segment segment = {};
+  struct zq_spoken_segment segment = {};
   struct zq_message message = {};
   if (!read_segment(skb, true, &segment)) return ZQ_PASS;
   // A new connection may have the port of one that was cut.
   bpf_map_update_elem(&connections, &segment.client, &new_connection, segment.flags & ZQ_SYN ? BPF_ANY : BPF_NOEXIST);
-  struct zq_connection* connection = bpf_map_lookup_elem(&connections, &segment.client);
+  struct zq_conversation* connection = bpf_map_lookup_elem(&connections, &segment.client);
   if (!connection) return ZQ_PASS;
   if (connection->state == ZQ_CUT && segment.flags & (ZQ_FIN | ZQ_RST)) report(&message, &segment, ZQ_MESSAGE_CLOSE);
   if (connection->state == ZQ_CUT) return ZQ_DROP;
@@ -130,9 +131,9 @@ int zq_from_client(struct __sk_buff* skb) {
 
 SEC("cgroup_skb/egress")
 int zq_to_client(struct __sk_buff* skb) {
-  struct zq_segment segment = {};
+  struct zq_spoken_segment segment = {};
   if (!read_segment(skb, false, &segment) || segment.flags & ZQ_RST) return ZQ_PASS;
-  struct zq_connection* connection = bpf_map_lookup_elem(&connections, &segment.client);
+  struct zq_conversation* connection = bpf_map_lookup_elem(&connections, &segment.client);
   if (!connection) return ZQ_PASS;
   if (segment.size > 0 && connection->awaits_reply && connection->state != ZQ_CUT) {
     struct zq_message message = {.is_hit = connection->state == ZQ_LOSES_REPLY};

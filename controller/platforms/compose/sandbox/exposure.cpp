@@ -7,8 +7,8 @@
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "controller/platforms/compose/containers.h"
-#include "controller/platforms/compose/sandbox/host_paths.h"
 #include "controller/platforms/compose/own_container.h"
+#include "controller/platforms/compose/sandbox/host_paths.h"
 
 namespace zq::compose {
 namespace {

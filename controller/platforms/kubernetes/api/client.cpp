@@ -4,17 +4,17 @@
 
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "agent/os/clocks.h"
 #include "agent/os/netns.h"
 #include "agent/query/dispatch.h"
 #include "controller/systems/common/json.h"
-#include "agent/os/clocks.h"
 
 namespace zq::kubernetes {
 namespace {
 
 using nlohmann::json;
 
-constexpr int kPageSize = 200;  // objects of up to 40 KiB then fit the HTTP client's 8 MiB
+constexpr int kPageSize = 200;    // objects of up to 40 KiB then fit the HTTP client's 8 MiB
 constexpr int kMostRetries = 10;  // as for kubectl
 
 ErrorCode code_of(int status) {
@@ -77,9 +77,8 @@ Result<json> Client::list(const std::string& path) const {
 Status Client::for_each(const std::string& path, const std::function<void(json item)>& visit) const {
   std::string next;
   do {
-    ZQ_TRY(json page,
-           get(fmt::format("{}{}limit={}&continue={}", path, path.find('?') == std::string::npos ? '?' : '&', kPageSize,
-                           percent_encoded(next))));
+    ZQ_TRY(json page, get(fmt::format("{}{}limit={}&continue={}", path, path.find('?') == std::string::npos ? '?' : '&',
+                                      kPageSize, percent_encoded(next))));
     if (json_array(page, {"items"}) != nullptr) {
       for (json& item : page["items"]) visit(std::move(item));
     }
@@ -120,7 +119,7 @@ Result<std::string> Client::exchange(const std::string& method, const std::strin
   credentials_->attach(request);
   QueryResult result;
   const auto attempt = [&]() -> Status {
-    const MonoTime last_retry = mono_now() + patience_;
+    const MonoTime last_retry = mono_now() + retry_timeout_;
     for (int retries = 0;; ++retries) {
       result = attempt_until(query, mono_now() + timeout_);
       const std::optional<Nanos> pause = asked_pause(result);
@@ -137,12 +136,15 @@ Result<std::string> Client::exchange(const std::string& method, const std::strin
   if (result.outcome != zonequake::Observation::ANSWER) {
     return fail(ErrorCode::kUnavailable,
                 "cannot reach the Kubernetes API at {}{}: {}; check that `kubectl get nodes` works",
-                credentials_->context().server, request.proxy().empty() ? "" : " through " + parse_url(request.proxy()).server, result.error);
+                credentials_->context().server,
+                request.proxy().empty() ? "" : " through " + parse_url(request.proxy()).server, result.error);
   }
   if (result.status / 100 == 2) return std::move(result.body);
   const json reply = parse_json(result.body);
-  return fail(code_of(result.status), "cannot {} {}: status {}: {}", method, path.substr(0, path.find('?')),
-              result.status, json_string(reply, {"message"}).value_or(asked_pause(result) ? "it is too busy; try again later" : "the response is not from Kubernetes"));
+  return fail(
+      code_of(result.status), "cannot {} {}: status {}: {}", method, path.substr(0, path.find('?')), result.status,
+      json_string(reply, {"message"})
+          .value_or(asked_pause(result) ? "it is too busy; try again later" : "the response is not from Kubernetes"));
 }
 
 }  // namespace zq::kubernetes

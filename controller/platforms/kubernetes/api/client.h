@@ -32,7 +32,7 @@ class Client {
 
   [[nodiscard]] const Credentials& credentials() const { return *credentials_; }
   // Sets how long each later request of this copy may take. Not thread-safe.
-  void set_timeout(Nanos timeout) { timeout_ = patience_ = timeout; }
+  void set_timeout(Nanos timeout) { timeout_ = retry_timeout_ = timeout; }
   Result<nlohmann::json> get(const std::string& path) const { return send("GET", path); }
   // Returns a body that is not JSON, such as a log.
   Result<std::string> get_text(const std::string& path) const { return exchange("GET", path, nullptr); }
@@ -54,7 +54,7 @@ class Client {
   std::shared_ptr<const Credentials> credentials_;
   std::string netns_;  // empty = that of the calling thread
   Nanos timeout_ = std::chrono::seconds(15);
-  Nanos patience_ = std::chrono::minutes(1);  // with a server that asks to retry
+  Nanos retry_timeout_ = std::chrono::minutes(1);  // with a server that asks to retry
 };
 
 }  // namespace zq::kubernetes

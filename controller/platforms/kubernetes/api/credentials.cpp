@@ -14,9 +14,9 @@
 #include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
+#include "agent/toml/toml_document.h"
 #include "controller/systems/common/json.h"
 #include "results/store/redact.h"
-#include "agent/toml/toml_document.h"
 
 namespace zq::kubernetes {
 namespace {

@@ -6,15 +6,15 @@
 #include <filesystem>
 
 #include "agent/base/base64.h"
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/file.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/toml_document.h"
+#include "controller/platforms/kubernetes/api/proxy.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/cluster.h"
-#include "agent/base/list.h"
-#include "controller/platforms/kubernetes/api/proxy.h"
 #include "results/store/redact.h"
 
 namespace zq::kubernetes {

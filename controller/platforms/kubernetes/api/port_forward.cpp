@@ -135,8 +135,8 @@ struct PortForwarder::Impl {
     auto& tls = tunnel.remote.next_layer();
     SSL_ctrl(tls.native_handle(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, server_name.data());
     co_await tls.async_handshake(asio::ssl::stream_base::client, use_awaitable);
-    tunnel.remote.set_option(
-        beast::websocket::stream_base::decorator([this, token = identity().token](beast::websocket::request_type& request) {
+    tunnel.remote.set_option(beast::websocket::stream_base::decorator(
+        [this, token = identity().token](beast::websocket::request_type& request) {
           request.set("Sec-WebSocket-Protocol", kChannelProtocol);
           if (!token.empty()) request.set("Authorization", "Bearer " + token);
           for (const auto& [name, value] : context.headers) request.insert(name, value);

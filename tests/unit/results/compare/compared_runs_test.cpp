@@ -69,7 +69,8 @@ TEST_F(ComparedRuns, CountOnlyTheFailuresOfWhatIsCompared) {
   for (const char* const release : {"1", "2"}) record({.release = release});
   record({.release = "2", .cluster = "other", .verdict = RunVerdict::kFailed, .unreachable_after = std::nullopt});
   const std::vector<std::string> sides{"release=1", "release=2"};
-  EXPECT_THAT(render_comparison(compare(sides), 80, false), testing::ContainsRegex("^0 regressions.*Not compared.*FAIL"));
+  EXPECT_THAT(render_comparison(compare(sides), 80, false),
+              testing::ContainsRegex("^0 regressions.*Not compared.*FAIL"));
   EXPECT_THAT(compare_runs(store(), sides, "three").value().not_compared, IsEmpty());
   EXPECT_FALSE(compare_runs(store(), sides, "four"));
 }

@@ -23,7 +23,8 @@ class ReleaseChecks : public testing::Test {
 
   // It has only the keys that release 0.4 wrote too.
   static nlohmann::json answer_with(const std::vector<ZoneRun>& runs) {
-    nlohmann::json answer = parse_json(R"({"format": "zonequake-survival", "level": "zone", "ended": "", "scope": {}})");
+    nlohmann::json answer =
+        parse_json(R"({"format": "zonequake-survival", "level": "zone", "ended": "", "scope": {}})");
     for (const ZoneRun& run : runs) {
       answer["runs"].push_back(parse_json(fmt::format(
           R"({{"fault": "isolate", "place": "{0}", "title": "the loss of zone {0}", "not_run": "", "verdict": "{1}",
@@ -35,7 +36,8 @@ class ReleaseChecks : public testing::Test {
   }
 
   static ReleaseCheck check(const std::vector<ZoneRun>& before, const std::vector<ZoneRun>& now) {
-    return ReleaseCheck::of(ReleaseResults::of(answer_with(before)).value(), ReleaseResults::of(answer_with(now)).value());
+    return ReleaseCheck::of(ReleaseResults::of(answer_with(before)).value(),
+                            ReleaseResults::of(answer_with(now)).value());
   }
 
   static Result<ReleaseResults> read(const std::string& text) {
@@ -45,7 +47,8 @@ class ReleaseChecks : public testing::Test {
 };
 
 TEST_F(ReleaseChecks, SayWhatIsNewWhatIsRepairedAndWhatHasMoved) {
-  const ReleaseCheck found = check({{"a"}, slow("b"), slow("c"), {"d"}}, {slow("a"), {"b"}, slow("c"), {.zone = "d", .recovery_s = 9}});
+  const ReleaseCheck found =
+      check({{"a"}, slow("b"), slow("c"), {"d"}}, {slow("a"), {"b"}, slow("c"), {.zone = "d", .recovery_s = 9}});
   EXPECT_EQ(found.verdict(), RunVerdict::kFailed);
   EXPECT_EQ(render_release_check(found, 100, false), R"(Against the baseline: 1 new failure, 1 repaired, 1 as before
 
@@ -85,7 +88,8 @@ TEST_F(ReleaseChecks, ReadAPageAndItsJsonAndNothingElse) {
   const std::string json = json_line(answer_with({slow("a")}));
   for (const std::string& text : {json, "\xEF\xBB\xBF" + json, html_page(json)})
     EXPECT_TRUE(read(text).value().steps.begin()->second.failed.at("<shop> does not recover in time"));
-  for (const char* const text : {"", "[]", "<html>", R"({"format": "zonequake-run"})", R"({"format": "zonequake-survival"})"})
+  for (const char* const text :
+       {"", "[]", "<html>", R"({"format": "zonequake-run"})", R"({"format": "zonequake-survival"})"})
     EXPECT_THAT(read(text).error().message, testing::HasSubstr("no answer of `survive`")) << text;
 }
 

@@ -46,7 +46,9 @@ TEST_F(DiagnosedShop, HarmlessLinksAreNoCause) {
 
 TEST_F(DiagnosedShop, ALostEntryIsSuspectOnlyIfFailedRequestsMayHaveUsedIt) {
   run_.connections.entries.push_back({"shop", "fd66::a1", 8080, "a1"});
-  run_.failed_requests.push_back({.service = "shop", .node = "b1", .at_mono_ns = at(40), .peer = "[fd66::b1]:8080"});
+  run_.failed_requests.push_back(
+      {.service = "shop", .node = "b1", .at_mono_ns = at(40), .cause = FailureCause::kTimeout});
+  run_.failed_requests[0].peer = "[fd66::b1]:8080";
   EXPECT_THAT(suspects(), IsEmpty());
   run_.failed_requests[0].peer = "[fd66::a1]:8080";
   EXPECT_EQ(first().peer.node, "a1");

@@ -39,7 +39,8 @@ TEST(EnumNames, StayAsTheyAreStored) {
       "rate-test silent unhealthy-before unhealthy-at-end finding judged series-finished");
   expect_enum_names<CheckKind>("always never eventually once invariant service workload");
   expect_enum_names<Question>(
-      "holds during-fault after-heal writes restarted whole ready-during-fault ready-after-heal");
+      "holds during-fault after-heal writes restarted whole ready-during-fault ready-after-heal cuts "
+      "suite-during-fault suite-after-heal");
   expect_enum_names<GameDayEnd>("running completed stopped halted blocked interrupted");
   expect_enum_names<RunVerdict>("running passed failed inconclusive invalid aborted interrupted");
   expect_enum_names<ProofStatus>("proven incomplete unproven pending not-injected");

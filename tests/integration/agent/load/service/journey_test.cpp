@@ -167,12 +167,16 @@ TEST(JourneyRequests, UploadFilesAndAreSigned) {
     seen = request;
     return Response();
   });
-  const std::string upload = fmt::format("[[service.step]]\nhttp = '/'\nmultipart = {{ title = '{{unique}}', photo = '@{}/photo.png' }}", folder.path().string());
+  const std::string upload =
+      fmt::format("[[service.step]]\nhttp = '/'\nmultipart = {{ title = '{{unique}}', photo = '@{}/photo.png' }}",
+                  folder.path().string());
   EXPECT_THAT(trial_of(client_for("base = 'URL'\n" + upload, server.url(""))).exchanges(0).request(),
               testing::ContainsRegex("title: zonequake.*photo: the file photo.png, 14 bytes"));
   EXPECT_THAT(seen.head, HasSubstr("multipart/form-data; boundary="));
-  (void)trial_of(client_for("credentials = 'env:ZQ_TEST_KEYS'\nauth = 'aws-sigv4'\nregion = 'eu-west-1'\n[[service.step]]\nhttp = 'URL/bucket/key'",
-                            server.url("")));
+  (void)trial_of(
+      client_for("credentials = 'env:ZQ_TEST_KEYS'\nauth = 'aws-sigv4'\nregion = 'eu-west-1'\n[[service.step]]\nhttp = "
+                 "'URL/bucket/key'",
+                 server.url("")));
   EXPECT_THAT(seen.head, testing::ContainsRegex("Credential=AKID/[0-9]+/eu-west-1/s3/aws4_request"));
   EXPECT_THAT(seen.head, HasSubstr("x-amz-content-sha256: e3b0c442"));
   EXPECT_THAT(seen.head, Not(HasSubstr("s3cr3tk3y")));

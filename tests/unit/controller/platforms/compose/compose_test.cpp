@@ -11,12 +11,12 @@
 #include "controller/platforms/compose/container_events.h"
 #include "controller/platforms/compose/copy.h"
 #include "controller/platforms/compose/inputs.h"
+#include "controller/platforms/compose/model_yaml.h"
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/systems/files.h"
 #include "results/verdict/scope/containers.h"
 #include "tests/unit/results/results_fixture.h"
-#include "controller/platforms/compose/model_yaml.h"
 
 namespace zq::compose {
 namespace {
@@ -256,7 +256,8 @@ TEST_F(ComposeProject, HoldersOwnTheNetworksOfACopy) {
   json services = model_of_copy(read().value(), "copy")["services"];
   EXPECT_EQ(services["app.2"]["network_mode"], "service:app-2-holder");
   EXPECT_EQ(services["exporter"]["network_mode"], "service:db-1-holder");
-  EXPECT_EQ(services["db-1-holder"]["networks"]["back"]["aliases"], json::array({"sql", "db", "the-db", "sql.shop_back", "db.shop_back", "the-db.shop_back"}));
+  EXPECT_EQ(services["db-1-holder"]["networks"]["back"]["aliases"],
+            json::array({"sql", "db", "the-db", "sql.shop_back", "db.shop_back", "the-db.shop_back"}));
   EXPECT_TRUE(services["proxy-1-holder"].contains("ports"));
   EXPECT_TRUE(services["proxy"]["depends_on"].contains("app.2"));
   EXPECT_FALSE(services["migrate"].contains("network_mode"));
@@ -282,8 +283,9 @@ TEST_F(ComposeProject, ServicesWithLikeNamesAreTwoNodes) {
 }
 
 TEST(ComposeModel, KeepsTheTypesOfItsYaml) {
-  const auto model = model_of_yaml("x-secret: a\nservices:\n  app:\n    scale: 2\n    init: true\n    build: {ssh: ['k: /key']}\n"
-                                   "    environment: {PORT: \"80\", ON: \"true\", NONE: null, TEXT: 1.2.3}\n");
+  const auto model = model_of_yaml(
+      "x-secret: a\nservices:\n  app:\n    scale: 2\n    init: true\n    build: {ssh: ['k: /key']}\n"
+      "    environment: {PORT: \"80\", ON: \"true\", NONE: null, TEXT: 1.2.3}\n");
   EXPECT_EQ(model.value(), parse_json(R"({"services": {"app": {"scale": 2, "init": true, "build": {"ssh": ["k=/key"]},
       "environment": {"PORT": "80", "ON": "true", "NONE": null, "TEXT": "1.2.3"}}}})"));
 }

@@ -25,7 +25,8 @@ class KubernetesApi : public testing::Test {
   }
 
   static void respond(int connection, int status, const std::string& body, const std::string& headers = "") {
-    query_test::write_all(connection, fmt::format("HTTP/1.1 {} -\r\n{}Content-Length: {}\r\n\r\n{}", status, headers, body.size(), body));
+    query_test::write_all(
+        connection, fmt::format("HTTP/1.1 {} -\r\n{}Content-Length: {}\r\n\r\n{}", status, headers, body.size(), body));
   }
 
   static Client client_of(const std::string& server, const std::string& proxy = "") {
@@ -61,12 +62,14 @@ TEST_F(KubernetesApi, HasTheProxyThatKubectlWouldUse) {
 TEST_F(KubernetesApi, IsReachedThroughAProxyThatAloneKnowsItsName) {
   const Server proxy = Server::tcp([](int connection) {
     const std::string head = query_test::read_head(connection);
-    if (!head.starts_with("CONNECT api.invalid:443")) return respond(connection, head.contains("//api.invalid/") ? 200 : 502, "{}");
+    if (!head.starts_with("CONNECT api.invalid:443"))
+      return respond(connection, head.contains("//api.invalid/") ? 200 : 502, "{}");
     query_test::write_all(connection, "HTTP/1.1 200 OK\r\n\r\n");
     query_test::write_all(connection, query_test::read_head(connection));
   });
   EXPECT_TRUE(client_of("http://api.invalid", proxy.url("")).get("/version"));
-  const UniqueFd tunnel = connect_through(proxy.url(""), parse_url("https://api.invalid"), std::chrono::minutes(1)).value();
+  const UniqueFd tunnel =
+      connect_through(proxy.url(""), parse_url("https://api.invalid"), std::chrono::minutes(1)).value();
   ASSERT_EQ(::fcntl(tunnel.get(), F_SETFL, 0), 0);
   query_test::write_all(tunnel.get(), "echo\r\n\r\n");
   EXPECT_THAT(query_test::read_head(tunnel.get()), testing::StartsWith("echo"));
@@ -76,12 +79,16 @@ TEST_F(KubernetesApi, IsReachedThroughAProxyThatAloneKnowsItsName) {
 TEST_F(KubernetesApi, HasRoutesThatGetARequestAndOthersThatAreNamed) {
   const std::string group = "/apis/gateway.networking.k8s.io/v1", in_shop = group + "/namespaces/shop/";
   const std::map<std::string, std::string> objects{
-      {"/apis", R"({"groups": [{"name": "gateway.networking.k8s.io", "versions": [{"groupVersion": "gateway.networking.k8s.io/v1"}]}]})"},
-      {group, R"({"resources": [{"name": "httproutes", "kind": "HTTPRoute"}, {"name": "grpcroutes", "kind": "GRPCRoute"},
+      {"/apis",
+       R"({"groups": [{"name": "gateway.networking.k8s.io",
+          "versions": [{"groupVersion": "gateway.networking.k8s.io/v1"}]}]})"},
+      {group,
+       R"({"resources": [{"name": "httproutes", "kind": "HTTPRoute"}, {"name": "grpcroutes", "kind": "GRPCRoute"},
           {"name": "gateways", "kind": "Gateway"}, {"name": "listenersets", "kind": "ListenerSet"}]})"},
       {in_shop + "grpcroutes", R"({"items": [{"metadata": {"name": "rpc"}}]})"},
       {in_shop + "httproutes", R"({"items": [{"metadata": {"name": "www"}, "spec": {
-          "parentRefs": [{"kind": "ListenerSet", "name": "team"}], "rules": [{"backendRefs": [{"name": "front"}]}]}}]})"},
+          "parentRefs": [{"kind": "ListenerSet", "name": "team"}],
+          "rules": [{"backendRefs": [{"name": "front"}]}]}}]})"},
       {in_shop + "listenersets/team", R"({"metadata": {"name": "team", "namespace": "shop"}, "spec": {
           "parentRef": {"name": "edge", "namespace": "infra"}, "listeners": [{"protocol": "HTTP", "port": 81}]}})"},
       {group + "/namespaces/infra/gateways/edge", R"({"metadata": {"name": "edge", "namespace": "infra"},
@@ -100,7 +107,8 @@ TEST_F(KubernetesApi, HasRoutesThatGetARequestAndOthersThatAreNamed) {
 }
 
 TEST_F(KubernetesApi, OfAutopilotIsRefusedWithoutAdviceToInstallTheChart) {
-  const Listing listing{"zonequake", parse_json(R"([{"metadata": {"name": "gk3-shop-pool-1"}}])"), nlohmann::json::array()};
+  const Listing listing{"zonequake", parse_json(R"([{"metadata": {"name": "gk3-shop-pool-1"}}])"),
+                        nlohmann::json::array()};
   EXPECT_THAT(describe_missing_agents(listing), testing::StartsWith("cannot inject faults on GKE Autopilot"));
 }
 

@@ -110,8 +110,8 @@ TEST_F(Kubeconfig, ImpersonatesButNotForTheAgents) {
 TEST_F(Kubeconfig, RejectsBadInput) {
   for (const std::string& text : std::vector<std::string>{
            "", "text", "[1]", "{a: [", std::string(100'000, '['), "current-context: [a]",
-           "current-context: a\ncontexts: {a: b}", "current-context: a\ncontexts: [{name: a}]", config("as-groups: [[a]]"),
-           config("auth-provider: {name: gcp}"), config("client-key: missing"),
+           "current-context: a\ncontexts: {a: b}", "current-context: a\ncontexts: [{name: a}]",
+           config("as-groups: [[a]]"), config("auth-provider: {name: gcp}"), config("client-key: missing"),
            config("client-key-data: DATA+OMITTED!"), config("client-key-data: " + std::string(43, 'A')),
            config("exec: {args: [a]}"), config("exec: {command: a, env: [b]}"), config("", "server: 'ftp://a'"),
            config("", "server: 'https://a', proxy-url: 'ftp://b'")}) {

@@ -33,7 +33,8 @@ std::optional<std::size_t> hit_with(const MessageAim& aim, SeenExchanges& journe
   std::uint32_t passes = aim.passes;
   for (std::size_t at = 0; at < journey.size(); ++at) {
     const std::optional<std::size_t> previous = journey[at].previous;
-    if (!aim.request.matches(journey[at].head) || !aim.previous.matches(previous ? journey[*previous].head : MessageHead()))
+    if (!aim.request.matches(journey[at].head) ||
+        !aim.previous.matches(previous ? journey[*previous].head : MessageHead()))
       continue;
     journey[at].is_hit = passes-- == 0;
     if (journey[at].is_hit) return at;
@@ -52,7 +53,8 @@ TEST(JourneyExchanges, AreHitAmongABackgroundTaskAndOnAnyConnection) {
       std::vector<std::pair<std::uint16_t, std::string>> requests;
       own.clear();
       std::size_t polled = 0;
-      for (const std::string& text : {"SELECT price FROM items"s, "BEGIN"s, insert, "COMMIT"s, "BEGIN"s, insert, "COMMIT"s}) {
+      for (const std::string& text :
+           {"SELECT price FROM items"s, "BEGIN"s, insert, "COMMIT"s, "BEGIN"s, insert, "COMMIT"s}) {
         while (random() % 2 == 0) requests.emplace_back(1, poll[polled++ % poll.size()]);
         if (text != "BEGIN") own.push_back(requests.size());  // losing it is like losing the request after it
         requests.emplace_back(port, text);
@@ -90,7 +92,8 @@ TEST(JourneyExchanges, KnowWhenTheHitWasThatOfABackgroundTask) {
 
 TEST(JourneyExchanges, AreToldApartByTheirLengthsUnderTls) {
   const auto journey = [](char noise) {
-    return requests_on({{1, "\x17\3\3\0\x20"s + noise}, {1, "\x17\3\3\0\x50"s + noise}, {1, "\x17\3\3\0\x20"s + noise}});
+    return requests_on(
+        {{1, "\x17\3\3\0\x20"s + noise}, {1, "\x17\3\3\0\x50"s + noise}, {1, "\x17\3\3\0\x20"s + noise}});
   };
   const JourneyExchanges learned({}, std::vector{journey('a'), journey('a')});
   SeenExchanges aimed = journey('b');
@@ -109,14 +112,22 @@ TEST(JourneyExchanges, ForgetADigitOnceItHasChanged) {
 
 TEST(WordsOfRequest, NameTheCommandAndNoValue) {
   const std::map<std::string, std::string> cases{
-      {"Q\0\0\0\x0b" "commit\0"s, "COMMIT"},
+      {"Q\0\0\0\x0b"
+       "commit\0"s,
+       "COMMIT"},
       {"Q\0\0\0\x44INSERT INTO \"public\".\"orders\" VALUES ('secret')"s, "INSERT INTO orders"},
       {"P\0\0\0\x40stmt_1\0update shop.stock set n = $1"s, "UPDATE stock"},
-      {"\x07\0\0\0\x03" "COMMIT"s, "COMMIT"},
-      {"\x17\0\0\0\x03" "DELETE FROM `jobs` WHERE"s, "DELETE FROM jobs"},
+      {"\x07\0\0\0\x03"
+       "COMMIT"s,
+       "COMMIT"},
+      {"\x17\0\0\0\x03"
+       "DELETE FROM `jobs` WHERE"s,
+       "DELETE FROM jobs"},
       {"*3\r\n$5\r\nrpush\r\n$4\r\njobs\r\n$6\r\nsecret\r\n"s, "RPUSH"},
       {"B\0\0\0\x20\0s1\0\0\0update"s, "a prepared statement"},
-      {"\x17\3\3\0\x20" "COMMIT"s, ""},
+      {"\x17\3\3\0\x20"
+       "COMMIT"s,
+       ""},
       {"p\0\0\0\x0bsecret\0"s, ""}};
   for (const auto& [bytes, words] : cases) EXPECT_EQ(words_of_request(head_with(bytes)), words);
 }

@@ -123,7 +123,8 @@ TEST_F(AccessTest, ACommandGetsItsSecretsAndItsErrorsAreRedacted) {
 
 TEST_F(AccessTest, SaysWhatIsWrongWithAFileButNotWhatIsInIt) {
   system_.access.credentials = "file:" + dir_ + "/none";
-  EXPECT_THAT(authorization(), AllOf(HasSubstr("cluster.toml:7:1"), HasSubstr("/none: No such file or directory")));
+  EXPECT_THAT(authorization(),
+              AllOf(HasSubstr("cluster.toml:7:1"), HasSubstr("/none: cannot be read: No such file or directory")));
   for (const std::string text : {"", "\n", "two\nlines-hunter2-of-the-test",
                                  "{\"uid\": \"x\", \"password\": \"hunter2-of-the-test\"}", "{hunter2-of-the-test"}) {
     system_.access.credentials = file(text);

@@ -34,7 +34,8 @@ TEST(SuiteProof, BelievesAJunitFileMoreThanAnExitCode) {
 TEST(JunitFile, HasItsFailuresAtAnyDepth) {
   EXPECT_THAT(failed_tests_in(R"(<?xml version="1.0"?><testsuites><testsuite><testsuite>
       <testcase name="a &amp; b"><error message="x"/></testcase><testcase name="skips"><skipped/></testcase>
-      </testsuite><testcase name="passes"/><testcase name="pays"><failure>x</failure></testcase></testsuite></testsuites>)"),
+      </testsuite><testcase name="passes"/>
+      <testcase name="pays"><failure>x</failure></testcase></testsuite></testsuites>)"),
               ElementsAre("a & b", "pays"));
   EXPECT_THAT(failed_tests_in("<testsuite><testcase"), ElementsAre());
 }

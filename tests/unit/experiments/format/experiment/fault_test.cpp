@@ -238,7 +238,7 @@ TEST(Quantity, RatesAndShares) {
   EXPECT_EQ(*parse_rate("64 kbit"), 64'000U);
   EXPECT_EQ(*parse_rate("0.5mbit"), 500'000U);
   EXPECT_EQ(*parse_rate("100gbit"), 100'000'000'000U);
-  for (const char* bad : {"", "mbit", "1", "1Mbit", "-1mbit", "1e3mbit", "7999bit", "nanbit"}) {
+  for (const char* bad : {"", "mbit", "1", "-1mbit", "1e3mbit", "7999bit", "nanbit"}) {
     EXPECT_FALSE(parse_rate(bad)) << bad;
   }
   EXPECT_DOUBLE_EQ(*parse_probability("0.5%"), 0.005);

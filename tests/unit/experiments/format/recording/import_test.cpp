@@ -29,9 +29,10 @@ class RecordedVisit : public testing::Test {
   // A body that begins with '<' is a page, and any other is JSON.
   nlohmann::json& got(const std::string& path, const std::string& body, int status = 200) {
     const std::string url = path.starts_with('/') ? "http://shop:8080" + path : path;
-    const nlohmann::json content{{"mimeType", body.starts_with('<') ? "text/html" : "application/json"}, {"text", body}};
-    return entries_.emplace_back(
-        nlohmann::json{{"request", {{"method", "GET"}, {"url", url}}}, {"response", {{"status", status}, {"content", content}}}});
+    const nlohmann::json content{{"mimeType", body.starts_with('<') ? "text/html" : "application/json"},
+                                 {"text", body}};
+    return entries_.emplace_back(nlohmann::json{{"request", {{"method", "GET"}, {"url", url}}},
+                                                {"response", {{"status", status}, {"content", content}}}});
   }
 
   nlohmann::json& posted(const std::string& path, const std::string& sent, const std::string& body) {
@@ -54,7 +55,9 @@ class RecordedVisit : public testing::Test {
     posted("/api/login", R"({"user": "ann", "password": "hunter2!"})", R"({"data": {"token": "eyJh.x8Kq93Lm2Zp"}})");
   }
 
-  static void authorized(nlohmann::json& entry) { with_header(entry["request"], "Authorization", "Bearer eyJh.x8Kq93Lm2Zp"); }
+  static void authorized(nlohmann::json& entry) {
+    with_header(entry["request"], "Authorization", "Bearer eyJh.x8Kq93Lm2Zp");
+  }
 
   // The text must be fit for a file, which is stored with the results.
   ServiceSpec service() {
@@ -79,7 +82,8 @@ TEST_F(RecordedVisit, OfFormsHasItsLoginItsTokensAndItsReadBack) {
   posted("http://stats.example.com/hit", "page=login", "{}");
   redirects(posted("/login", "_csrf=Ab3dE9fGh1&user=ann&password=hunter2%21", ""), "/");
   got("/", "<p>welcome</p>");
-  got("/orders/new", R"(<input type="hidden" name="step" value="2"><input type="hidden" name="_csrf" value="Zy8xW7vUt6">)");
+  got("/orders/new",
+      R"(<input type="hidden" name="step" value="2"><input type="hidden" name="_csrf" value="Zy8xW7vUt6">)");
   redirects(posted("/orders", "_csrf=Zy8xW7vUt6&title=Red+shoes&size=large", ""), "/orders/17");
   got("/orders/17", "<h1>Red shoes</h1>");
   const ServiceSpec order = service();
@@ -87,7 +91,8 @@ TEST_F(RecordedVisit, OfFormsHasItsLoginItsTokensAndItsReadBack) {
   EXPECT_TRUE(order.steps[1].once);
   EXPECT_FALSE(order.steps[2].once);
   EXPECT_THAT(order.steps[1].form, Contains(Pair("password", "{password}")));
-  EXPECT_THAT(order.steps[3].form, ElementsAre(Pair("_csrf", HasSubstr("{csrf")), Pair("size", "large"), Pair("title", "{unique}")));
+  EXPECT_THAT(order.steps[3].form,
+              ElementsAre(Pair("_csrf", HasSubstr("{csrf")), Pair("size", "large"), Pair("title", "{unique}")));
   EXPECT_EQ(order.steps[3].read_back.at(0).http, "http://shop:8080/orders/{id}");
   EXPECT_THAT(imported_.secrets, ElementsAre(Pair("env:ZONEQUAKE_ORDER_PASSWORD", "hunter2!")));
   EXPECT_THAT(imported_.text, Not(testing::ContainsRegex("hunter2|Ab3dE9fGh1|Zy8xW7vUt6")));
@@ -123,8 +128,9 @@ TEST_F(RecordedVisit, WithOnlyAListReadsNothingBackAndSaysSo) {
 
 TEST_F(RecordedVisit, ChoosesNoSecretAndNoFileOfThisMachine) {
   nlohmann::json& upload = posted("/files", "", "{}");
-  upload["request"]["postData"] = {{"mimeType", "multipart/form-data; boundary=b"},
-                                   {"text", "--b\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n@/etc/shadow\r\n--b--"}};
+  upload["request"]["postData"] = {
+      {"mimeType", "multipart/form-data; boundary=b"},
+      {"text", "--b\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n@/etc/shadow\r\n--b--"}};
   with_header(upload["request"], "X-Mode", "file:/etc/shadow");
   const StepSpec step = service().steps.at(0);
   EXPECT_EQ(step.parts.at(0).path, "");
@@ -179,7 +185,8 @@ TEST(CurlCommand, IsRefusedIfItWouldDoSomethingElse) {
                                                     {"curl 'http://shop/", "not closed"},
                                                     {"curl http://shop/; rm x", "another command"},
                                                     {"curl -s", "no HTTP URL"}};
-  for (const auto& [command, cause] : mistakes) EXPECT_THAT(import_recording(command).error().message, HasSubstr(cause));
+  for (const auto& [command, cause] : mistakes)
+    EXPECT_THAT(import_recording(command).error().message, HasSubstr(cause));
 }
 
 }  // namespace

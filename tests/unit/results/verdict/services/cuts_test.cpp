@@ -18,7 +18,14 @@ class RunWithCuts : public testing::Test {
     run_.result.services.emplace_back().service = run_.plan.services[0];
     for (const char* const words : {"BEGIN", "COMMIT"}) {
       const MonoTime from = MonoTime{} + std::chrono::seconds(run_.cuts.size() + 1);
-      run_.cuts.push_back({"shop", "db-1", {run_.cuts.size() + 1, true}, 2, words, CutOutcome::kLanded, "web-1", from,
+      run_.cuts.push_back({"shop",
+                           "db-1",
+                           {run_.cuts.size() + 1, true},
+                           2,
+                           words,
+                           CutOutcome::kLanded,
+                           "web-1",
+                           from,
                            from + std::chrono::milliseconds(900)});
     }
   }
