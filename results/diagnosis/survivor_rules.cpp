@@ -21,7 +21,7 @@ constexpr double kShareOfLoggedFailures = 0.2;
 // The calls a second of the instances of one program to one server.
 struct CallsOfProgram {
   const LinkFacts* lost = nullptr;  // the busiest link of a lost instance, as the server saw it
-  std::vector<const LinkFacts*> survivors;
+  std::vector<const LinkFacts*> survivors = {};
   double busiest_survivor = 0, before = 0, now = 0;  // of the survivors
 };
 

@@ -62,8 +62,12 @@ Result<NumberExpr> ExpressionScanner::take_number() {
   const char* const end = word.data() + word.size();
   double number = 0;
   const auto [rest, error] = std::from_chars(word.data(), end, number, std::chars_format::fixed);
-  if (error == std::errc{} && rest == end) return NumberExpr{number};
-  auto duration = parse_duration(word);
+  std::string written(word);
+  if (error == std::errc{} && rest == end) {
+    if (!parse_duration("1" + std::string(peek_word()))) return NumberExpr{number};
+    written += take_word();  // verdicts print "12 s"
+  }
+  auto duration = parse_duration(written);
   if (!duration) return fail_at(start, "{}", duration.error().message);
   return NumberExpr{to_seconds(*duration), true};
 }

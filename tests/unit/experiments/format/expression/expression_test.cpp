@@ -74,6 +74,7 @@ TEST(ExpressionNumber, FollowsPrecedence) {
 TEST(ExpressionNumber, ReadsDurationsAsSeconds) {
   EXPECT_EQ(number("15s"), 15);
   EXPECT_EQ(number("250ms + 2m"), 120.25);
+  EXPECT_EQ(number("12 s + 2 min"), 132);
   EXPECT_EQ(number("1h"), 3600);
 }
 
@@ -223,7 +224,7 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"1 <", 4, "expected a number, a duration, a bound or sum(...), found the end"},
         Wrong{"1 < not 2 > 1", 5, "found 'not'"}, Wrong{"(1 < 2", 7, "to close the parenthesis"},
         Wrong{"1 < 2)", 6, "expected 'and', 'or' or the end, found ')'"},
-        Wrong{"a b < 2", 3, "expected an operator or the end, found 'b'"}, Wrong{"a < 10 s", 8, "found 's'"},
+        Wrong{"a b < 2", 3, "expected an operator or the end, found 'b'"}, Wrong{"a < 10 x", 8, "found 'x'"},
         Wrong{"a < 10x", 5, "'10x' has no known unit"}, Wrong{"a < 1.2.3", 5, "1.2.3"},
         Wrong{"a < \xc3\xa4", 5, "found the byte 0xc3"}, Wrong{"sum(app.answers) < 1 for 10s", 22, "set the key `for`"},
         // 100 ms would be 0.1, and less than 500.
