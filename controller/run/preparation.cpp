@@ -217,7 +217,7 @@ Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::
 }
 
 Status plan_longer_faults(const RunContext& run, Preparation& preparation, Nanos end, std::string_view need) {
-  const PlannedPhase& last = preparation.plan.phases.rbegin()[1];
+  const PlannedPhase& last = preparation.plan.phases.at(preparation.plan.phases.size() - 2);
   if (last.until >= end) return {};
   preparation.lengths[last.name] = std::chrono::ceil<std::chrono::seconds>(end - last.from);
   ZQ_RETURN_IF_ERROR(plan_again(run, preparation, need));

@@ -20,7 +20,7 @@ Nanos longest_time_to_recover(const Plan& plan, bool has_fault) {
 std::optional<Nanos> start_during_fault(const Plan& plan) {
   const std::vector<ServiceStage> stages = planned_stages(plan, MonoTime{});
   if (stages.size() < 2 || plan.expects_outage || !stages.rbegin()[1].tests_survival()) return std::nullopt;
-  const ServiceStage& last = stages.rbegin()[1];
+  const ServiceStage& last = stages[stages.size() - 2];
   const MonoTime due = last.from + longest_time_to_recover(plan, true);
   return due < last.until ? std::optional(due - MonoTime{}) : std::nullopt;
 }
