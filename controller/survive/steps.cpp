@@ -84,6 +84,12 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
                 nearest_hint(zone, zones, "it has"));
   }
   if (all.size() > 1) return chosen;
+  if (cluster.compose() != nullptr && cluster.nodes.size() == 1) {
+    return fail(ErrorCode::kInput,
+                "cannot lose a zone: the project has only one container with a network, {}, so none would be left; add "
+                "its store or a replica",
+                cluster.nodes.front().name);
+  }
   return fail(ErrorCode::kInput, "cannot lose a {0}: cluster '{1}' has only one{2}; add nodes in another {0}{3}",
               spec.level(), cluster.name, needs_scheduler(cluster) ? " with usable workers" : "",
               cluster.has_file ? " to the cluster file" : "");

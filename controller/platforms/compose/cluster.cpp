@@ -73,6 +73,14 @@ Result<std::set<std::string>> entry_points(const std::string& target, const std:
       hint = fmt::format("; the clients run inside its networks, so write {}:{}", container.service, port->second);
   }
   if (!nodes.empty()) return nodes;
+  if (const auto guest = std::ranges::find(containers, lower_case(url.host), &Container::service);
+      guest != containers.end() && !guest->owns_network) {
+    const auto owner = std::ranges::find(containers, guest->node, &Container::name);
+    return fail(ErrorCode::kInput,
+                "cannot send requests to '{}': its `network_mode` leaves it no network of its own; {}", url.host,
+                owner == containers.end() ? "remove that key in a further --compose file"
+                                          : "it listens in that of " + owner->service + ", so use that name");
+  }
   return fail(ErrorCode::kInput, "cannot send requests to '{}': no container of the project has that name{}", url.host,
               hint.empty() ? nearest_hint(url.host, services, "it has") : hint);
 }

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <set>
 
 #include "agent/base/list.h"
@@ -102,14 +103,14 @@ class ProjectFiles {
   }
 
   // Returns the local paths of values that are a text, or a mapping with `path`.
-  Result<Paths> paths_of(YamlNodes values, const Scope& scope) const {
+  Result<Paths> paths_of(YamlNodes values, const Scope& scope) {
     for (const YAML::Node& value : values_at(values, "path")) values.push_back(value);
     Paths paths;
     for (const YAML::Node& value : values) {
       std::string path = value.Scalar();
       if (path.starts_with('~')) path.replace(0, 1, "${HOME}/");
       if (contains(path, '$')) {
-        ZQ_TRY(path, interpolate_(path, scope.env_files));
+        ZQ_TRY(path, resolved(path, scope.env_files));
       }
       const bool is_remote = path.find("://") != std::string::npos || path.starts_with("git@");
       if (!path.empty() && !is_remote) paths.push_back((scope.folder / path).lexically_normal());
@@ -117,7 +118,18 @@ class ProjectFiles {
     return paths;
   }
 
+  // Each call of Compose is slow, and many paths begin with the same variable.
+  Result<std::string> resolved(const std::string& path, const Paths& env_files) {
+    const std::size_t end = std::min(path.find('/', path.find_last_of("$}")), path.size());
+    const std::pair key(path.substr(0, end), env_files);
+    if (!resolved_.contains(key)) {
+      ZQ_TRY(resolved_[key], interpolate_(key.first, env_files));
+    }
+    return resolved_[key] + path.substr(end);
+  }
+
   const Interpolate& interpolate_;
+  std::map<std::pair<std::string, Paths>, std::string> resolved_;
   std::set<std::tuple<std::string, std::string, std::set<std::string>>> seen_;  // a file can extend itself
 };
 

@@ -141,7 +141,7 @@ class ComposePlatform final : public Platform {
     for (const auto& [zone, nodes] : zones) lines.push_back(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
     lines.append_range(describe_lost_majorities(cluster));
     const std::vector<std::string> singles = single_containers(cluster);
-    if (singles.empty() || has_managed_stores) return lines;
+    if (singles.empty() || has_managed_stores || cluster.nodes.size() == 1) return lines;
     lines.push_back(
         fmt::format("without a replica: {}; if a store is managed in production, test it with `zonequake failover`, "
                     "or pass --managed NAME",

@@ -285,7 +285,8 @@ Result<Draft> draft_of(const Listing& listing, DraftHints hints, const std::vect
   Draft draft = Drafter(listing, declared).draft(hints);
   if (!draft.nodes.empty()) return draft;
   return fail(ErrorCode::kUnavailable,
-              "cannot use this Kubernetes cluster: none of its {} Nodes is Ready and can run an agent; add Linux nodes",
+              "cannot use this Kubernetes cluster: none of its {} Nodes can run an agent, which needs a Ready Linux "
+              "node with an address other than loopback",
               listing.nodes.size());
 }
 

@@ -48,6 +48,7 @@ constexpr auto kConfinedKeys = std::to_array<std::string_view>({"attach",
                                                                 "mac_address",
                                                                 "mem_limit",
                                                                 "mem_reservation",
+                                                                "mem_swappiness",
                                                                 "memswap_limit",
                                                                 "networks",
                                                                 "pids_limit",
@@ -93,7 +94,8 @@ bool is_confined(const std::string& key, const nlohmann::json& value) {
   if (key == "volumes_from") return each([](const std::string& lender) { return !lender.starts_with("container:"); });
   if (key == "security_opt") return each([](const std::string& name) { return name.starts_with("no-new-privileges"); });
   if (key == "cap_add") return each([](const std::string& name) { return contains(kConfinedCapabilities, name); });
-  if (key == "build") return each([](const std::string& name) { return contains(kConfinedBuildKeys, name); });
+  if (key == "build")
+    return each([](const std::string& name) { return name.starts_with("x-") || contains(kConfinedBuildKeys, name); });
   if (key == "pre_start" || key == "post_start" || key == "pre_stop") {
     return std::ranges::none_of(value,
                                 [](const auto& hook) { return json_bool(hook, {"privileged"}).value_or(false); });

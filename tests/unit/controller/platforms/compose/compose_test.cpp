@@ -15,6 +15,7 @@
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/systems/files.h"
+#include "results/records/replicas.h"
 #include "results/verdict/scope/containers.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -280,6 +281,22 @@ TEST_F(ComposeProject, AHookRunsOnceAsAJobOfTheCopy) {
 TEST_F(ComposeProject, ServicesWithLikeNamesAreTwoNodes) {
   for (const char* const name : {"db-1", "db_1"}) model_["services"][name] = model_["services"]["migrate"];
   EXPECT_EQ(zones_with().size(), 6U);
+}
+
+TEST_F(ComposeProject, AUrlOfAServiceWithoutItsOwnNetworkIsRefusedWithTheWay) {
+  const auto refusal = [&](const char* mode) {
+    model_["services"]["guest"] = {{"image", "guest"}, {"network_mode", mode}};
+    return cluster_of("compose.yaml", "", {}, planned_containers(model_), {"http://guest/"}).error().message;
+  };
+  EXPECT_THAT(refusal("service:db"), testing::HasSubstr("it listens in that of db"));
+  EXPECT_THAT(refusal("host"), testing::HasSubstr("remove that key"));
+}
+
+TEST(ComposeNames, DoNotBecomeReplicasWhenTheyAreShortened) {
+  for (char last = 'a'; last <= 'z'; ++last) {
+    const std::string name = short_name(std::string(70, 'x') + last);
+    EXPECT_EQ(without_numbers(name), name);
+  }
 }
 
 TEST(ComposeModel, KeepsTheTypesOfItsYaml) {
