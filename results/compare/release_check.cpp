@@ -30,7 +30,8 @@ bool add_service_results(const nlohmann::json& service, bool has_run_failed, Rel
     const bool has_fault = stage.at("has_fault"), is_met = stage.at("outcome") == "met";
     const bool is_missed = has_run_failed && stage.at("outcome") == "missed" && !stage.at("expected").get<bool>();
     if (is_met || is_missed)
-      note_result(step, name + (has_fault ? " does not recover in time" : " does not recover after the fault"), is_missed);
+      note_result(step, name + (has_fault ? " does not recover in time" : " does not recover after the fault"),
+                  is_missed);
     has_failed = has_failed || is_missed;
     if (const nlohmann::json& time = stage.at("recovered_after_ns"); has_fault && is_met && !time.is_null())
       step.recoveries[name] = std::max(step.recoveries[name], Nanos(time.get<std::int64_t>()));

@@ -210,6 +210,9 @@ Diagnosis diagnose_writes(const RecordedRun& recorded, const ServiceResult& resu
                       .is_about_writes = true,
                       .wrong_writes = writes.times};
   complete_diagnosis(recorded, scene, clues, diagnosis);
+  if (const auto line = line_about_write(recorded.logs.patterns, result.writes.wrong);
+      line && !std::ranges::contains(diagnosis.logs, line->example, &QuotedLog::example))
+    diagnosis.logs.push_back(*line);
   diagnosis.story.push_back({Happening::Kind::kFirstWrongWrite, *writes.times.begin()});
   return diagnosis;
 }

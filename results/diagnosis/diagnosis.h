@@ -35,6 +35,8 @@ enum class CauseKind {
   kNotRejoined,
   kNotPromoted,
   kNoTakeover,
+  kNotResumed,
+  kLostSessions,
   kOwnErrors,
   // These explain wrong writes.
   kLostWork,

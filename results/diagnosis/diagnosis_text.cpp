@@ -250,6 +250,10 @@ std::string finding_about_role(const Suspect& suspect) {
     case CauseKind::kOwnErrors:
       return fmt::format("{} {} errors, which no wait for a lost server explains.{}", subject,
                          suspect.symptom == Symptom::kLogs ? "kept logging new" : "answered with", loss_words(suspect));
+    case CauseKind::kNotResumed:
+      return fmt::format("{} connected to {} again, but no longer did its work there.", subject, server);
+    case CauseKind::kLostSessions:
+      return subject + " rejected users as not logged in, once another instance was lost.";
     case CauseKind::kUnconfirmedWrites:
       return fmt::format("{} went on accepting writes after the fault had cut it off from {}.", subject, server);
     case CauseKind::kMisreadError:

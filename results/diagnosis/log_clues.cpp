@@ -118,7 +118,6 @@ LogClues::LogClues(std::span<const LogPattern> patterns, const FailureScene& sce
               .is_on_path = !writer.is_of_user() || scene.reached.contains(writer)};
     clue.is_error |= clue.names_lost_server;  // in whatever words
     if (clue.count == 0) {
-      if (!clue.is_error) continue;
       clue.age = scene.returned.contains(pattern.node)             ? Age::kWhileLost
                  : pattern.count(scene.stage.from, scene.from) > 0 ? Age::kEarlyInStage
                                                                    : Age::kBeforeStage;
@@ -140,7 +139,8 @@ bool LogClues::has_demotion() const {
 
 bool LogClues::has_lost_quorum(std::span<const Party> parties) const {
   return std::ranges::any_of(clues_, [&](const Clue& clue) {
-    return clue.age != Age::kBeforeStage && tells_of_lost_quorum(clue.pattern->example) &&
+    return (clue.is_error ? clue.age != Age::kBeforeStage : clue.age == Age::kWhileFailing) &&
+           tells_of_lost_quorum(clue.pattern->example) &&
            std::ranges::contains(parties, clue.pattern->node, &Party::node);
   });
 }
@@ -180,13 +180,28 @@ std::optional<QuotedLog> LogClues::quote_for(const Suspect& suspect) const {
     // A program that waits for a lock or a role says so in any words.
     const bool is_of_waiting =
         suspect.kind == CauseKind::kNoTakeover && clue.is_repeated() && is_log_of_suspect(pattern, suspect);
-    return std::tuple(weight_of_last_words(pattern, suspect), is_of_quorum,
+    // What a program wrote last says what it made of its new connection.
+    const bool is_of_return = suspect.kind == CauseKind::kNotResumed && is_log_of_suspect(pattern, suspect);
+    return std::tuple(weight_of_last_words(pattern, suspect), is_of_return ? pattern.first_mono_ns : 0, is_of_quorum,
                       clue.is_repeated() && clue.is_about(suspect), is_of_loss && suspect.kind != CauseKind::kOwnErrors,
                       is_its_error, is_of_waiting, may_be_its && clue.is_error && clue.is_repeated());
   };
   const auto best = std::ranges::max_element(clues_, {}, relevance);
   if (best == clues_.end() || relevance(*best) == decltype(relevance(*best))()) return std::nullopt;
   return best->quote();
+}
+
+std::optional<QuotedLog> line_about_write(std::span<const LogPattern> patterns, std::span<const WrongWrite> writes) {
+  for (const LogPattern& pattern : patterns) {
+    const auto is_named = [&](const WrongWrite& write) { return pattern.example.contains(write.unique); };
+    if (std::ranges::none_of(writes, is_named)) continue;
+    return QuotedLog{.node = pattern.node,
+                     .source = pattern.source,
+                     .example = pattern.example,
+                     .count = pattern.count(MonoTime::min(), MonoTime::max()),
+                     .first = mono_from_ns(pattern.first_mono_ns)};
+  }
+  return std::nullopt;
 }
 
 std::vector<QuotedLog> LogClues::others(std::span<const Suspect> suspects, std::size_t most) const {
@@ -202,12 +217,12 @@ std::vector<QuotedLog> LogClues::others(std::span<const Suspect> suspects, std::
     }
   }
   // With a cause, the rest only shows how the failure spread.
-  const bool has_cause = !suspects.empty() && !suspects.front().is_weak;
+  const bool has_cause = !suspects.empty() && !suspects.front().is_weak && !suspects.front().lacks_evidence;
   std::vector<QuotedLog> quotes;
   const auto take = [&](const auto& is_wanted) {
     for (const Clue& clue : clues_) {
-      if (quotes.size() == most || clue.age == Age::kBeforeStage || shown.contains(clue.pattern->pattern) ||
-          !is_wanted(clue))
+      if (quotes.size() == most || (has_cause && clue.age == Age::kBeforeStage) ||
+          shown.contains(clue.pattern->pattern) || !is_wanted(clue))
         continue;
       shown.insert(clue.pattern->pattern);
       quotes.push_back(clue.quote());
@@ -217,7 +232,8 @@ std::vector<QuotedLog> LogClues::others(std::span<const Suspect> suspects, std::
     const bool is_late = has_cause && mono_from_ns(clue.pattern->first_mono_ns) > established_;
     return clue.is_error && !is_late && programs.insert(program_of(clue)).second;
   });
-  take([&](const Clue&) { return !has_cause; });
+  take([&](const Clue& clue) { return !has_cause && programs.insert(program_of(clue)).second; });
+  take([&](const Clue& clue) { return !has_cause && clue.age != Age::kBeforeStage; });
   return quotes;
 }
 

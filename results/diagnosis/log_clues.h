@@ -6,6 +6,7 @@
 #include "results/diagnosis/diagnosis.h"
 #include "results/records/logs.h"
 #include "results/traffic/failure_scene.h"
+#include "results/verdict/services/writes.h"
 
 namespace zq {
 
@@ -50,5 +51,9 @@ class LogClues {
   MonoTime established_;                             // by then, whatever causes the failure has happened
   std::vector<Clue> clues_;                          // the most telling first
 };
+
+// Returns the first new line that names one of the writes, wherever and whenever it was written.
+[[nodiscard]] std::optional<QuotedLog> line_about_write(std::span<const LogPattern> patterns,
+                                                        std::span<const WrongWrite> writes);
 
 }  // namespace zq

@@ -15,7 +15,7 @@ std::string_view usual_remedy_of_kind(CauseKind kind) {
     case CauseKind::kDeadConnection:
       return "a socket timeout or keepalive";
     case CauseKind::kLostAddress:
-      return "health checks, or more addresses";
+      return "a short connect timeout for each address, and then a try at another server";
     case CauseKind::kSingleZone:
       return "an instance in another zone, or a short timeout if requests can do without it";
     case CauseKind::kLostNameServer:
@@ -32,6 +32,10 @@ std::string_view usual_remedy_of_kind(CauseKind kind) {
       return "an automatic promotion of a replica, which the clients follow";
     case CauseKind::kNoTakeover:
       return "a lock, lease or session that expires within seconds when its holder is gone";
+    case CauseKind::kNotResumed:
+      return "subscribing or registering again after each reconnect";
+    case CauseKind::kLostSessions:
+      return "sessions in a shared store, and the same secret keys on every instance";
     case CauseKind::kUnconfirmedWrites:
       return "answering only once the server has confirmed the write";
     case CauseKind::kMisreadError:

@@ -1,6 +1,7 @@
 #include "results/diagnosis/rules.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "agent/base/list.h"
 #include "agent/base/scope.h"
@@ -46,7 +47,9 @@ double hanging_sockets(const LinkFacts& facts) {
 // A sample's counters may reach back to the time in which a Service still had its lost endpoints.
 bool keeps_connecting(const LinkFacts& facts) {
   if (facts.via != nullptr && facts.link.to.kind == SocketKind::kTcp) return facts.now.connecting > 0;
-  return !facts.link.inbound && (facts.now.connecting >= kMostlyOneSocket || facts.now.attempts > 0);
+  const bool has_only_connects = facts.now.connecting > 0 && facts.now.established == 0 && facts.now.received == 0;
+  return !facts.link.inbound &&
+         (facts.now.connecting >= kMostlyOneSocket || facts.now.attempts > 0 || has_only_connects);
 }
 
 // A client that needs far more connections for no more replies waits longer for each, if too briefly for a sample.
@@ -70,6 +73,7 @@ class LinkRules {
       Clients& clients = clients_[facts.link.peer];
       clients.unanswered += std::max(0.0, facts.now.awaiting - facts.before.awaiting);
       clients.were_busy |= facts.before.answered() >= kBusyReplies;
+      clients.is_one_as_busy |= facts.now.answered() >= std::max(kBusyReplies, facts.before.answered() / 2);
       clients.are_there |= has_traffic(facts.now);
       clients.has_slowed |= has_slowed_down(facts);
       clients.pressure += pressure_of(facts);
@@ -90,7 +94,7 @@ class LinkRules {
     // The way to an address outside may lead through the lost zone.
     const bool hangs_outside = facts.link.peer.node.empty() && facts.now.stalled + facts.now.connecting >=
                                                                    facts.before.stalled + facts.before.connecting + 1;
-    if (!facts.is_sampled || (!facts.crossed_fault && !hangs_outside)) return {};
+    if (!facts.is_sampled || (!facts.crossed_fault && !hangs_outside) || is_idle_after_reconnect(facts)) return {};
     const auto [symptom, weight] = strongest_symptom(facts);
     const bool is_blocked = symptom == Symptom::kWaits || symptom == Symptom::kConnects;
     const double doubt = doubt_about_waiting(facts);
@@ -113,6 +117,17 @@ class LinkRules {
     if (scene_.stage.has_fault || facts.now.established + facts.now.connecting >= kMostlyOneSocket) return {};
     if (!scene_.has_never_returned(facts)) return {};
     return {suspect_of(facts, CauseKind::kNoReconnect, Symptom::kStopped), facts.before.delivered()};
+  }
+
+  // The party has a new connection, but not what it had set up on the old one, such as a subscription or a lease.
+  [[nodiscard]] WeighedSuspect unused_peer(const LinkFacts& facts) const {
+    if (!is_idle_after_reconnect(facts)) return {};
+    Suspect suspect = suspect_of(facts, CauseKind::kNotResumed, Symptom::kStopped);
+    // A server also falls silent if it gets no requests, and a consumer if nothing is published.
+    const auto server = clients_.find(facts.link.peer);
+    suspect.lacks_evidence = clients_.contains(facts.link.party) && clients_.at(facts.link.party).were_busy;
+    suspect.lacks_evidence |= server == clients_.end() || !server->second.is_one_as_busy;
+    return {suspect, (suspect.lacks_evidence ? kSlightDoubt : 1) * scene_.failure_rate};
   }
 
   // The party still gets requests, but has left a server that no fault took away, as have its other clients. It may
@@ -167,6 +182,7 @@ class LinkRules {
     double unanswered = 0;  // connections that await a reply, beyond those of the baseline
     double pressure = 0;
     bool has_slowed = false;
+    bool is_one_as_busy = false;                // as in the baseline
     bool were_busy = false, are_there = false;  // in the baseline, and now
     double growth = 0;                          // positive if they send it more requests than in the baseline
   };
@@ -180,6 +196,22 @@ class LinkRules {
   [[nodiscard]] bool holds_up_clients(const Party& server) const {
     const auto clients = clients_.find(server);
     return clients != clients_.end() && (clients->second.unanswered >= kMostlyOneSocket || clients->second.has_slowed);
+  }
+
+  // Returns whether the party replaced all its connections after the fault, and has hardly used the new ones.
+  [[nodiscard]] bool is_idle_after_reconnect(const LinkFacts& facts) const {
+    const PartyLink& link = facts.link;
+    if (scene_.stage.has_fault || !facts.crossed_fault || link.inbound || !link.party.is_of_user() ||
+        !facts.is_counted || facts.now.established < kMostlyOneSocket || facts.now.stalled >= kMostlyOneSocket ||
+        facts.now.sent >= kBusyReplies || facts.now.delivered() >= kBackgroundShare * facts.before.delivered() ||
+        uses_siblings(facts, &LinkFacts::now) || scene_.are_peers(link.party, link.peer))
+      return false;
+    std::map<std::int64_t, std::uint32_t> established;
+    for (const ConnectionGroup* const group : link.groups) {
+      const MonoTime at = mono_from_ns(group->at_mono_ns);
+      if (at > scene_.start && at <= scene_.from) established[group->at_mono_ns] += group->established;
+    }
+    return std::ranges::contains(established | std::views::values, 0U) && !holds_up_clients(link.party);
   }
 
   [[nodiscard]] bool is_party_impaired(const LinkFacts& facts) const {
@@ -360,7 +392,7 @@ std::vector<WeighedSuspect> suspects_of_links(const FailureScene& scene, bool sa
   for (const LinkFacts& facts : scene.links) {
     for (const WeighedSuspect& found :
          {rules.lost_entry(facts), rules.lost_peer(facts), rules.abandoned_peer(facts), rules.deserted_peer(facts),
-          rules.demoted_peer(facts), rules.overloaded_peer(facts)}) {
+          rules.unused_peer(facts), rules.demoted_peer(facts), rules.overloaded_peer(facts)}) {
       if (found.weight > 0) suspects.push_back(found);
     }
   }

@@ -183,6 +183,19 @@ std::optional<Suspect> source_of_errors(const FailureScene& scene, const LogClue
   return suspect;
 }
 
+// If the program has lost a server too, the sessions may have been there.
+bool rejects_sessions_of_lost_twin(const FailureScene& scene, const Suspect& errors,
+                                   std::span<const FailedRequest> failures) {
+  const auto is_rejected = [](const FailedRequest& failed) { return failed.status == 401 || failed.status == 403; };
+  const auto calls_lost_twin = [&](const LinkFacts& facts) {
+    return facts.crosses_fault && !facts.link.inbound &&
+           are_of_one_program(scene, facts.link.peer, errors.parties.front());
+  };
+  return 2 * std::ranges::count_if(failures, is_rejected) > std::ssize(failures) &&
+         (!errors.loss || errors.loss->role == Loss::Role::kClient) &&
+         std::ranges::any_of(scene.links, calls_lost_twin);
+}
+
 }  // namespace
 
 std::vector<Suspect> with_failing_survivors(const FailureScene& scene, const LogClues& clues,
@@ -193,10 +206,19 @@ std::vector<Suspect> with_failing_survivors(const FailureScene& scene, const Log
     return suspect.inbound && suspect.lacks_evidence && suspect.parties.front() == idle->peer;
   };
   if (idle) std::erase_if(suspects, is_its_connection);
+  // So is its wait for another lost client, if it has nothing to hand out because a standby does not take over.
+  for (Suspect& suspect : suspects) {
+    suspect.lacks_evidence |= suspect.is_peer_consumer && idle && idle->kind == CauseKind::kNoTakeover &&
+                              !are_of_one_program(scene, suspect.peer, idle->loss->lost);
+  }
   if (!suspects.empty() && !suspects.front().lacks_evidence) return suspects;
 
   const bool has_responses = std::ranges::contains(failures, FailureCause::kResponse, &FailedRequest::cause);
   std::optional<Suspect> errors = source_of_errors(scene, clues, has_responses);
+  if (errors && rejects_sessions_of_lost_twin(scene, *errors, failures)) {
+    errors->kind = CauseKind::kLostSessions;
+    errors->lacks_evidence = false;
+  }
   const bool has_logged = errors && errors->symptom == Symptom::kLogs;
   // A lost client without another instance may be a mere observer, such as an exporter of metrics.
   const bool is_idle_likelier = idle && (idle->kind == CauseKind::kNoTakeover || !has_logged);

@@ -267,8 +267,12 @@ std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const Write
   switch (writes.flaw) {
     case WriteFlaw::kLost:
     case WriteFlaw::kOutOfReach:
-      if (writes.are_of_survivors && !scene.is_impaired) suspects = suspects_of_survivors_writes(scene, lost);
-      if (!suspects.empty()) break;
+      if (writes.are_of_survivors && !scene.is_impaired) {
+        suspects = suspects_of_survivors_writes(scene, lost);
+        // If the survivors had them, then a server that has come back hides them.
+        if (suspects.empty()) suspects = lost.returned_servers();
+        break;
+      }
       suspects = lost.stores();
       if (first < scene.start - kLagOfReplica) {
         for (Suspect& store : suspects) doubt_replication(recorded, store);

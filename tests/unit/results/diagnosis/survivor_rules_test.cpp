@@ -88,6 +88,31 @@ TEST_F(ShopWithSurvivingStore, WithoutLogsOnlyAResponseShowsThatAProgramAnswersW
   EXPECT_THAT(first_text().finding, HasSubstr("shop on b1 answered with errors"));
 }
 
+TEST_F(ShopWithSurvivingStore, RejectedLoginsPointToTheSessionsOfALostInstance) {
+  listens({"b1"}, "proxy", 80);
+  listens({"a1", "c1"}, "app", 8000);
+  run_.connections.entries = {{"shop", "fd66::b1", 80, "b1"}};
+  talks(link("proxy", "a1", 8000), kBusy, {});
+  talks(link("proxy", "c1", 8000), kBusy, {.established = 4, .sent = 40, .received = 40});
+  run_.failed_requests.push_back({.service = "shop", .node = "b1", .at_mono_ns = at(41), .status = 500});
+  EXPECT_EQ(first().kind, CauseKind::kOwnErrors);
+  run_.failed_requests[0].status = 401;
+  EXPECT_EQ(first().kind, CauseKind::kLostSessions);
+  EXPECT_THAT(first_text().remedy, HasSubstr("shared store"));
+}
+
+TEST_F(ShopWithSurvivingStore, AConsumerThatIsIdleOnItsNewConnectionHasNotSubscribedAgain) {
+  fails(0, 120);
+  std::erase_if(run_.verdicts, [](const Check& check) { return check.question == Question::kDuringFault; });
+  listens({"a1"}, "broker", 1883);
+  talks(link("shop", "a1", 1883), kBusy, {.connecting = 1}, kBusy);
+  talks(link("worker", "a1", 1883), kBusy, {.connecting = 1}, {.established = 1});
+  const Suspect idle = diagnose_services(test::evaluated(run_)).back().suspects.at(0);
+  EXPECT_EQ(idle.kind, CauseKind::kNotResumed);
+  EXPECT_EQ(idle.parties.front().owner, "worker");
+  EXPECT_FALSE(idle.lacks_evidence);
+}
+
 TEST_F(ShopWithSurvivingStore, AWaitForALostServerNeedsNoFurtherExplanation) {
   writes("b1", "shop", "error: timeout", 20);
   talks(link("shop", "a1", 6379), kBusy, kDead);

@@ -49,7 +49,7 @@ TEST_F(ShopWithWrongWrite, ALostJobIsBlamedOnALostConsumerAndNotOnABystander) {
   EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("unreplicated-writes app?")) << "it may write later";
   uses_queue("a1", "worker", kBusy);
   EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("lost-work worker"));
-  EXPECT_THAT(explain(WriteFlaw::kLost, 30), IsEmpty()) << "it was gone long before that job came";
+  EXPECT_THAT(explain(WriteFlaw::kLost, 30), ElementsAre("old-state app?")) << "it was gone long before that job came";
 }
 
 TEST_F(ShopWithWrongWrite, ALostStoreGetsARemedyOnlyIfItHadAReplica) {
