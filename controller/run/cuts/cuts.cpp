@@ -19,6 +19,9 @@ using CutOutcome = MessageCut::Outcome;
 
 constexpr std::size_t kJourneysToLearn = 4;
 constexpr int kTriesOfCut = 4;
+// A cut leaves the client with a new connection. There, drivers such as psycopg and pgJDBC prepare a statement only at
+// its sixth use, and send other bytes until then.
+constexpr int kJourneysToWarmUp = 6;
 // Beyond this, learning would take quadratic time, and the cuts over an hour.
 constexpr std::size_t kMostExchanges = 2000;
 constexpr Nanos kCutsPollEach = milliseconds(4);
@@ -180,7 +183,7 @@ class Cutter {
       cuts_.emplace_back(planned).outcome = CutOutcome::kSkipped;
       return {};
     }
-    for (int tries = 0; tries < kTriesOfCut; ++tries) {
+    for (int tries = 0, misses = 0; tries < kTriesOfCut; ++tries) {
       MessageCut made = planned;
       made.from = run_.clock.now();
       (void)gate_.take();
@@ -194,12 +197,17 @@ class Cutter {
       // A reply that has not come must not be lost in a later journey.
       if (hit != seen.end() && !journey->lost) ZQ_RETURN_IF_ERROR(gate_.reset(hit->client));
       if (hit == seen.end() && journey->failure.empty()) {
-        learned.learn_from(seen);
+        if (++misses <= kJourneysToWarmUp) {
+          --tries;
+        } else {
+          learned.learn_from(seen);
+        }
         continue;
       }
       ZQ_TRY(const bool is_serving, serves_again());
       if (hit == seen.end() && is_serving) continue;
       if (hit == seen.end()) return blame_earlier_cut(journey->failure);
+      misses = 0;
       if (journey->has_outwaited_silence) without_timeout_.insert(hit->client.address);
       made.outcome = journey->lost && learned.has_hit(exchange, seen) ? CutOutcome::kLanded : CutOutcome::kStray;
       made.words = words_of_request(hit->head);
