@@ -38,7 +38,8 @@ std::vector<Suspect> with_failover_suspects(const FailureScene& scene, const Rec
       if (is_about_it(suspect) && store.failover.moves_name && suspect.kind == CauseKind::kLostAddress)
         suspect.kind = CauseKind::kOldAddress;
       // Neither a timeout nor a further address helps a program that waits for nothing, or that has the right one.
-      const bool has_fallen_silent = suspect.symptom == Symptom::kStopped && suspect.kind != CauseKind::kNoReconnect;
+      const bool has_fallen_silent = suspect.symptom == Symptom::kStopped && suspect.kind != CauseKind::kNoReconnect &&
+                                     suspect.kind != CauseKind::kNotResumed;
       if (is_about_it(suspect)) suspect.lacks_evidence |= has_fallen_silent || suspect.kind == CauseKind::kLostAddress;
     }
     if (std::optional<Suspect> client = client_of_old_primary(scene, store)) {
