@@ -80,10 +80,20 @@ bool is_same_origin(const zonequake::HttpQuery& a, const zonequake::HttpQuery& b
          lower_case(first.host) == lower_case(second.host);
 }
 
+// A server knows itself by the name in the Host header, so a redirect to that name stays with it.
+std::string target_of_redirect(const zonequake::HttpQuery& request, const std::string& location) {
+  const std::string server = server_of_url(location);
+  for (const auto& [name, value] : request.headers()) {
+    if (lower_case(name) == "host" && lower_case(server) == parse_url(request.url()).scheme + "://" + lower_case(value))
+      return server_of_url(request.url()) + location.substr(server.size());
+  }
+  return location;
+}
+
 // Returns the request that follows a redirect (RFC 9110, section 15.4).
 zonequake::HttpQuery redirected(const zonequake::HttpQuery& request, const QueryResult& answer) {
   zonequake::HttpQuery next = request;
-  next.set_url(answer.redirect);
+  next.set_url(target_of_redirect(request, answer.redirect));
   const bool becomes_get =
       answer.status == 303 ? request.method() != "HEAD" : answer.status < 303 && request.method() == "POST";
   if (becomes_get) {

@@ -152,7 +152,7 @@ void print_journey(const ServiceSpec& service, const ServiceReport& report) {
   print_outcome(service.name, shown_text(problem_of_journey(report)),
                 report.has_read_back() ? "the journey works, and so does the check of its writes"
                 : is_single            ? "the request works"
-                                       : "the journey works");
+                                       : "the journey works; no write is read back");
 }
 
 // Returns why the suite is of no use, or nothing. `testbed` may be null.

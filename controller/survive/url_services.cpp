@@ -110,7 +110,7 @@ Status read_header_option(const std::string& lines, std::map<std::string, std::s
 
 void apply_request_options(const ServiceOptions& options, ServiceSpec& service) {
   if (service.is_probe) return;
-  if (!options.base.empty()) replace_base(options.base, service);
+  if (!options.base.empty()) replace_base(options.base, options.headers.contains("Host"), service);
   service.timeout = options.timeout.value_or(service.timeout);
   for (StepSpec& step : service.steps) step.timeout = options.timeout.value_or(step.timeout);
   for (const auto& [name, value] : service.http.empty() ? std::map<std::string, std::string>() : options.headers) {

@@ -397,11 +397,15 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   const bool are_recorded = !options.urls.empty() && std::ranges::all_of(options.urls, names_recording);
   const std::string base =
       options.base.empty() && are_recorded ? base_behind_port(urls.front(), planned) : options.base;
+  const Url recorded = urls.empty() ? Url() : parse_url(urls.front());
   for (std::string& url : urls) {
     if (!base.empty() && url.starts_with("http")) url = base;
   }
   ZQ_TRY(Cluster cluster, cluster_of(path, head, spec, spec.is_attached ? running : planned, urls));
   cluster.service_options.base = base;
+  // Many applications accept only the address that they are set up for.
+  if (base != options.base)
+    cluster.service_options.headers["Host"] = recorded.server.substr(recorded.server.rfind('/') + 1);
   warn_of_override(cluster);
   if (!spec.is_attached) return cluster;
   ZQ_RETURN_IF_ERROR(check_origin(engine, running.front(), spec.files));

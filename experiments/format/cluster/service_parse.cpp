@@ -197,7 +197,7 @@ std::vector<std::string> targets_of_services(TomlTable& root) {
   return targets;
 }
 
-void replace_base(const std::string& base, ServiceSpec& service) {
+void replace_base(const std::string& base, bool only_in_urls, ServiceSpec& service) {
   if (service.http.empty()) return;
   const std::string old = !service.base.empty() ? service.base : server_of_url(service.http);
   const auto replace_in = [&](std::string& text) {
@@ -207,11 +207,13 @@ void replace_base(const std::string& base, ServiceSpec& service) {
   };
   const auto replace_in_request = [&](HttpSpec& request) {
     replace_in(request.http);
+    if (only_in_urls) return;
     for (std::string& value : request.headers | std::views::values) replace_in(value);
   };
   replace_in_request(service);
   for (StepSpec* const step : service.all_steps()) {
     replace_in_request(*step);
+    if (only_in_urls) continue;
     for (std::string& value : step->form | std::views::values) replace_in(value);
   }
   if (!service.steps.empty()) service.http = server_of_journey(service.steps);

@@ -19,7 +19,8 @@ Result<std::vector<ServiceSpec>> parse_service_file(const std::string& text, con
 [[nodiscard]] std::vector<std::string> targets_of_services(TomlTable& root);
 
 // Sends the service's HTTP requests to another base URL. Without a `base`, it has the server of its first request.
-void replace_base(const std::string& base, ServiceSpec& service);
+// With `only_in_urls`, headers and forms go on naming the old server, as they must beside a Host header for it.
+void replace_base(const std::string& base, bool only_in_urls, ServiceSpec& service);
 
 // Sets the service's `store` and `tcp`. Fails with kInput if the text is not the URL of a supported store.
 Status use_store(const std::string& text, ServiceSpec& service);

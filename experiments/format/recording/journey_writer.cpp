@@ -162,6 +162,14 @@ class JourneyWriter {
     return found;
   }
 
+  // In "/ann/issues/7" the number names the record. A slug has the words that were typed.
+  [[nodiscard]] bool is_word_of_route(const std::string& value, const Response& response) const {
+    const std::string target = response.url.substr(server_of_url(response.url).size());
+    const auto was_typed = [&](const std::string& word) { return lower_case(visit_.mark).contains(word); };
+    return std::ranges::none_of(value, is_digit) && !looks_random(value) && std::ranges::any_of(target, is_digit) &&
+           !std::ranges::all_of(words_of_name(value), was_typed);
+  }
+
   // Only what creates a record, or lists the one that was just written, has a name that the next journey will not get.
   std::optional<Source> source_of_id(const Slot& slot, std::size_t before) const {
     const std::size_t end = first_use(slot, before);
@@ -172,6 +180,7 @@ class JourneyWriter {
       if (!is_list && contains(parts_between(exchange(at).url, "/?&="), slot.value) &&
           std::ranges::none_of(slot.value, is_digit))
         continue;
+      if (is_word_of_route(slot.value, exchange(at).response)) continue;
       if (auto expression = expression_for_id(exchange(at).response, wanted)) return Source{at, *std::move(expression)};
     }
     return std::nullopt;
@@ -190,8 +199,8 @@ class JourneyWriter {
     if (value.empty() || !visit_.has_responses) return std::nullopt;
     const bool is_token = value.size() >= kShortestToken && names_token(slot.name);
     const bool changes = looks_random(value) || std::ranges::any_of(value, is_digit);
-    const bool is_field = (slot.place == Place::kField || slot.place == Place::kPart) && (is_token || changes) &&
-                          value != "0" && value != "1";
+    const bool is_field = (slot.place == Place::kField || slot.place == Place::kPart) &&
+                          (names_token(slot.name) || changes) && value != "0" && value != "1";
     const bool may_be_id = slot.place != Place::kHeader && value.size() <= kLongestId && value != "0" &&
                            (slot.is_in_body() ? changes : before > visit_.write || changes);
     if ((!is_token && !is_field && !may_be_id && !looks_random(value)) || ++searches_ > kMostSearches)
@@ -435,6 +444,8 @@ class JourneyWriter {
       doubt(
           "The read-back finds a lost write, but not a doubled one. For that, it must count the records with "
           "{unique}.");
+    if (visit_.has_failed_login && !visit_.login)
+      doubt("The request with a password failed or got no response, so the steps do NOT log in. Record again.");
     if (!visit_.other_sites.empty())
       doubt(fmt::format("The requests to {} were left out.", join_and(visit_.other_sites, 3)));
     if (searches_ > kMostSearches) doubt("The requests have too many values to follow. The rest is sent as recorded.");

@@ -211,7 +211,11 @@ std::string RequestDraft::toml(const std::string& base) const {
   if (format_ == Format::kJson) {
     std::size_t next_slot =
         slots.size() - static_cast<std::size_t>(std::ranges::distance(slots_in(slots, Place::kJson)));
-    body = json_text(document_, next_slot);
+    // A signature may cover the very bytes.
+    const bool is_unchanged =
+        std::ranges::all_of(slots_in(slots, Place::kJson), &std::string::empty, &Slot::placeholder);
+    body = is_unchanged && literal_text(exchange_->body) == exchange_->body ? exchange_->body
+                                                                            : json_text(document_, next_slot);
   }
   lines +=
       body.empty() ? table_of(Place::kField, base) + parts_text() : fmt::format("body = {}\n", readable_string(body));

@@ -93,6 +93,26 @@ std::vector<Slot> typed_texts(const Visit& visit, std::size_t request) {
   return texts;
 }
 
+bool sends_password(const Exchange& exchange) {
+  return exchange.may_write() && exchange.body.size() <= kLargestRequestBody &&
+         std::ranges::any_of(RequestDraft(exchange).slots, is_password);
+}
+
+// A browser answers a challenge by itself, and may record that request without the header.
+void share_basic_login(std::vector<Exchange>& exchanges) {
+  const auto has_it = [](const Exchange& each) {
+    return value_named(each.headers, "authorization").starts_with("Basic ");
+  };
+  const auto found = std::ranges::find_if(exchanges, has_it);
+  if (found == exchanges.end()) return;
+  const NamedText header{"authorization", std::string(value_named(found->headers, "authorization"))};
+  const std::string server = server_of_url(found->url);
+  for (Exchange& earlier : std::ranges::subrange(exchanges.begin(), found)) {
+    if (server_of_url(earlier.url) == server && value_named(earlier.headers, header.name).empty())
+      earlier.headers.push_back(header);
+  }
+}
+
 void find_write(Visit& visit) {
   std::vector<std::size_t> writes;
   for (std::size_t at = visit.exchanges.size(); at-- > (visit.login ? *visit.login + 1 : 0);) {
@@ -141,12 +161,14 @@ Result<Visit> Visit::of(std::vector<Exchange> recorded) {
     const std::string own = site_of(exchange.url);
     if (own != site && exchange.may_write()) add_once(visit.other_sites, own);
     const int status = exchange.response.status;
-    return own != site || (visit.has_responses && status / 100 != 2 && status != 304);
+    const bool has_failed = visit.has_responses && status / 100 != 2 && status != 304;
+    visit.has_failed_login |= own == site && has_failed && sends_password(exchange);
+    return own != site || has_failed;
   });
+  share_basic_login(exchanges);
   if (exchanges.empty()) return fail(ErrorCode::kInput, "none of its requests has succeeded");
   for (const auto& [at, exchange] : std::views::enumerate(exchanges)) {
-    if (exchange.body.size() > kLargestRequestBody || !exchange.may_write()) continue;
-    if (std::ranges::any_of(RequestDraft(exchange).slots, is_password)) visit.login = static_cast<std::size_t>(at);
+    if (sends_password(exchange)) visit.login = static_cast<std::size_t>(at);
   }
   // A recording of nothing but a login tests that.
   if (visit.login == exchanges.size() - 1) visit.login.reset();

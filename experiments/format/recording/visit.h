@@ -25,6 +25,7 @@ struct Visit {
   std::optional<std::size_t> write = {};      // the request to test
   std::string mark = {};                      // the text in it that later responses show; may be empty
   std::vector<std::string> other_texts = {};  // further ones, which two records may not be allowed to share
+  bool has_failed_login = false;              // such a request is not among the exchanges
   bool has_responses = false;                 // a curl command has none
   std::vector<std::string> other_sites = {};  // those that got requests that may write
 };

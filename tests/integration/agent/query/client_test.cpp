@@ -98,6 +98,13 @@ TEST(ClientQuery, ObeysTheConnectRuleAfterLookUps) {
   }
 }
 
+TEST(ClientQuery, StaysWithAServerThatRedirectsToTheNameInItsHostHeader) {
+  const Server server = redirecting_server();
+  zonequake::Query query = client_query(server.url("/302?http://localhost:1/sorry"));
+  (*query.mutable_http()->mutable_headers())["Host"] = "localhost:1";
+  EXPECT_EQ(first_result(query).status(), 503);
+}
+
 TEST(ClientQuery, FollowsNoRedirectToAnotherHost) {
   const Server server = redirecting_server();
   const Observation seen = first_result(client_query(server.url("/302?http://127.66.0.9:1/")));

@@ -50,7 +50,7 @@ headers = { Origin = "{base}" }
 read_back = { http = "{base}/orders/{unique}" })")
                             .value()
                             .at(0);
-  replace_base("https://staging/shop", service);
+  replace_base("https://staging/shop", /*only_in_urls=*/false, service);
   EXPECT_EQ(service.http, "https://staging/");
   EXPECT_EQ(service.steps[0].http, "http://shop:8080/login");
   EXPECT_EQ(service.steps[1].headers.at("Origin"), "https://staging/shop");

@@ -138,6 +138,25 @@ TEST_F(RecordedVisit, ChoosesNoSecretAndNoFileOfThisMachine) {
   EXPECT_EQ(step.headers.at("x-mode"), "{x_mode}");
 }
 
+TEST_F(RecordedVisit, TakesNoWordOfARouteForAnId) {
+  redirects(posted("/new", "title=Red+shoes", ""), "/ann/issues/7/edit");
+  got("/ann/issues/7/edit", "<h1>Red shoes</h1>");
+  EXPECT_EQ(service().steps.at(0).read_back.at(0).http, "http://shop:8080/ann/issues/{id}/edit");
+}
+
+TEST_F(RecordedVisit, SendsABasicLoginFromTheStart) {
+  with_header(got("/login", "<p>welcome</p>")["response"], "Set-Cookie", "session=1");
+  with_header(posted("/notes", "text=Buy+milk", "{}")["request"], "Authorization", "Basic YW5uOmh1bnRlcjI=");
+  EXPECT_THAT(service().steps.at(0).headers, Contains(Pair("authorization", "Basic {authorization}")));
+}
+
+TEST_F(RecordedVisit, SaysThatItsLoginHasFailed) {
+  posted("/login", "user=ann&password=hunter2%21", "")["response"]["status"] = -1;
+  posted("/notes", R"({"b":1,"a":2})", "{}");
+  EXPECT_EQ(service().steps.at(0).body, R"({"b":1,"a":2})");
+  EXPECT_THAT(imported_.text, HasSubstr("do NOT log in"));
+}
+
 TEST_F(RecordedVisit, KeepsBracesAsText) {
   posted("/graphql", R"({"query": "mutation{add{id}}"})", "{}");
   const std::string body = service().steps.at(0).body;
