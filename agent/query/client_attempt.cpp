@@ -82,10 +82,11 @@ bool is_same_origin(const zonequake::HttpQuery& a, const zonequake::HttpQuery& b
 
 // A server knows itself by the name in the Host header, so a redirect to that name stays with it.
 std::string target_of_redirect(const zonequake::HttpQuery& request, const std::string& location) {
-  const std::string server = server_of_url(location);
+  const Url own = parse_url(request.url());
   for (const auto& [name, value] : request.headers()) {
-    if (lower_case(name) == "host" && lower_case(server) == parse_url(request.url()).scheme + "://" + lower_case(value))
-      return server_of_url(request.url()) + location.substr(server.size());
+    const std::string named = lower_case(own.scheme + "://" + value + "/");
+    if (lower_case(name) == "host" && lower_case(location + "/").starts_with(named))
+      return own.server + location.substr(named.size() - 1);
   }
   return location;
 }
