@@ -71,6 +71,8 @@ class Cutter {
       return fail(ErrorCode::kInput, "cannot cut exchange {}: a journey of {} has only {} with {}", only->exchange,
                   service.name, learned.size(), store);
     }
+    if (only && !only->loses_reply && learned[only->exchange - 1].is_delivery)
+      return fail(ErrorCode::kInput, "cannot lose the request of exchange {}: it has only a reply", only->exchange);
     run_.listener.step(
         fmt::format("a journey of {} has {} with {}", service.name, plural(learned.size(), "exchange"), store));
     for (const CutChoice& choice : only ? std::vector{*only} : all_choices(learned)) {
@@ -90,7 +92,8 @@ class Cutter {
     for (const bool is_silent : {false, true}) {
       for (const bool loses_reply : {true, false}) {
         for (std::size_t exchange = learned.size(); exchange > 0; --exchange) {
-          if (!loses_reply || learned[exchange - 1].has_reply) choices.push_back({exchange, loses_reply, is_silent});
+          if (loses_reply ? learned[exchange - 1].has_reply : !learned[exchange - 1].is_delivery)
+            choices.push_back({exchange, loses_reply, is_silent});
         }
       }
     }

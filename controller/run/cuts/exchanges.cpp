@@ -44,11 +44,15 @@ SeenExchanges exchanges_in(std::span<const SeenMessage> messages) {
   for (const SeenMessage& message : messages) {
     const auto before = latest.find(message.client);
     const std::optional<std::size_t> previous = before == latest.end() ? std::nullopt : std::optional(before->second);
-    if (message.kind == SeenMessage::Kind::kReply && previous) exchanges[*previous].has_reply = true;
-    if (message.kind != SeenMessage::Kind::kRequest) continue;
+    const bool is_reply = message.kind == SeenMessage::Kind::kReply;
+    if (is_reply && previous) {
+      exchanges[*previous].has_reply = true;
+      exchanges[*previous].is_hit |= message.is_hit;
+    }
+    if (message.kind == SeenMessage::Kind::kClose || (is_reply && previous)) continue;
     latest[message.client] = exchanges.size();
     exchanges.push_back(
-        {message.head, message.client, message.at - messages.front().at, previous, false, message.is_hit});
+        {message.head, message.client, message.at - messages.front().at, previous, is_reply, message.is_hit, is_reply});
   }
   return exchanges;
 }
@@ -79,9 +83,10 @@ bool JourneyExchanges::is_background(const SeenExchanges& journey, std::size_t a
     };
   };
   const auto follows_promptly = [&](const SeenExchange& other) {
-    return other.previous && other.after - idle_[*other.previous].after < kPromptFollower;
+    return other.previous && !idle_[*other.previous].is_delivery &&
+           other.after - idle_[*other.previous].after < kPromptFollower;
   };
-  if (std::ranges::none_of(idle_, is_like(at))) return false;
+  if (journey[at].is_delivery || std::ranges::none_of(idle_, is_like(at))) return false;
   const std::optional<std::size_t> previous = journey[at].previous;
   return !previous || std::ranges::any_of(idle_, is_like(*previous)) ||
          std::ranges::none_of(idle_ | std::views::filter(is_like(at)), follows_promptly);
@@ -95,7 +100,8 @@ std::vector<std::optional<std::size_t>> JourneyExchanges::counterparts(const See
     if (is_background(journey, at)) continue;
     for (std::size_t exchange = 0; exchange < exchanges_.size(); ++exchange) {
       const double likeness = likeness_of_requests(exchanges_[exchange].example.head, journey[at].head);
-      if (likeness >= kLeastLikeness) pairs.emplace_back(-likeness, exchange, at);
+      if (likeness >= kLeastLikeness && exchanges_[exchange].example.is_delivery == journey[at].is_delivery)
+        pairs.emplace_back(-likeness, exchange, at);
     }
   }
   std::ranges::sort(pairs);
@@ -139,11 +145,11 @@ void JourneyExchanges::learn_from(const SeenExchanges& journey) { merge(journey,
 
 MessageAim JourneyExchanges::aim_at(std::size_t exchange, bool loses_reply) const {
   const Learned& target = exchanges_[exchange];
-  MessageAim aim{.request = target.pattern, .loses_reply = loses_reply};
+  MessageAim aim{.request = target.pattern, .loses_reply = loses_reply, .is_delivery = target.example.is_delivery};
   if (target.example.previous) aim.previous = exchanges_[*target.example.previous].pattern;
   for (const Learned& earlier : std::span(exchanges_).first(exchange)) {
     const std::optional<std::size_t>& previous = earlier.example.previous;
-    if (aim.request.matches(earlier.example.head) &&
+    if (earlier.example.is_delivery == aim.is_delivery && aim.request.matches(earlier.example.head) &&
         aim.previous.matches(previous ? exchanges_[*previous].example.head : MessageHead()))
       ++aim.passes;
   }
@@ -154,7 +160,7 @@ bool JourneyExchanges::has_hit(std::size_t exchange, const SeenExchanges& journe
   const auto hit = std::ranges::find_if(journey, &SeenExchange::is_hit);
   if (hit == journey.end()) return false;
   std::optional<std::size_t> seen = hit - journey.begin();
-  if (is_background(journey, *seen)) return false;
+  if (is_background(journey, *seen) || hit->is_delivery != exchanges_[exchange].example.is_delivery) return false;
   for (std::optional<std::size_t> learned = exchange; learned; learned = exchanges_[*learned].example.previous) {
     if (!seen || likeness_of_requests(exchanges_[*learned].example.head, journey[*seen].head) < kLeastLikeness)
       return false;

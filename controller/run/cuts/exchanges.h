@@ -15,6 +15,7 @@ struct SeenExchange {
   Nanos after{};                             // the first of that time
   std::optional<std::size_t> previous = {};  // on the same connection, in the same time
   bool has_reply = false, is_hit = false;
+  bool is_delivery = false;  // the store sent it to a client that was already waiting, as a worker is for a job
 };
 using SeenExchanges = std::vector<SeenExchange>;
 

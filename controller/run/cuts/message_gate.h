@@ -34,6 +34,7 @@ struct MessageAim {
   MessagePattern previous = {};  // the request before it on the same connection
   std::uint32_t passes = 0;      // so many that match go through first
   bool loses_reply = false;
+  bool is_delivery = false;  // it hits the next data of the store on a connection whose last request matches
 };
 
 struct SeenMessage {
@@ -42,8 +43,8 @@ struct SeenMessage {
   Kind kind = Kind::kRequest;
   MonoTime at = {};
   Flow::End client = {};
-  bool is_hit = false;  // it is the request that was aimed at, or the reply to it
-  MessageHead head = {};
+  bool is_hit = false;    // it is the request that was aimed at, or the reply to it
+  MessageHead head = {};  // for a reply, that of the connection's last request
 };
 
 // The destructor lets everything through again.

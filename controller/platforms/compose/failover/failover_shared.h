@@ -25,7 +25,7 @@ struct zq_message_pattern {
 // See MessageAim.
 struct zq_message_aim {
   struct zq_message_pattern request, previous;
-  __u32 passes, loses_reply, is_armed;
+  __u32 passes, loses_reply, is_delivery, is_armed;
 };
 
 // See SeenMessage, which has the kinds in the same order.

@@ -50,7 +50,7 @@ class MessageGateInCopy final : public MessageGate {
     std::atomic_ref(aim.is_armed) = 0;
     if (!wanted) return;
     aim = {pattern_for_map(wanted->request), pattern_for_map(wanted->previous), wanted->passes,
-           wanted->loses_reply ? 1U : 0U, 0};
+           wanted->loses_reply ? 1U : 0U,    wanted->is_delivery ? 1U : 0U,     0};
     std::atomic_ref(aim.is_armed) = 1;
   }
 

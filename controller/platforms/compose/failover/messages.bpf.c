@@ -6,7 +6,7 @@
 enum { ZQ_DROP, ZQ_PASS };
 enum { ZQ_FIN = 1, ZQ_SYN = 2, ZQ_RST = 4 };
 enum { ZQ_OPEN, ZQ_LOSES_REPLY, ZQ_CUT };
-// Data after such a pause is a new request, also if the last has had no reply.
+// Data after such a pause is a new message, also if the other end has sent nothing in between.
 #define ZQ_PAUSE_NS 20000000ULL
 
 struct zq_tcp_start {
@@ -17,7 +17,7 @@ struct zq_tcp_start {
 
 struct zq_conversation {
   struct zq_message_head previous;
-  __u64 sent_ns;
+  __u64 sent_ns, received_ns;
   __u32 next_sequence;  // of the client
   __u8 has_sent, awaits_reply, state;
 };
@@ -87,8 +87,10 @@ static __always_inline void report(struct zq_message* message, const struct zq_s
   bpf_ringbuf_output(&messages, message, sizeof *message, BPF_RB_NO_WAKEUP);
 }
 
-static __always_inline bool is_aimed_at(const struct zq_message_head* head, const struct zq_conversation* connection) {
-  if (!aim.is_armed || !matches(&aim.request, head) || !matches(&aim.previous, &connection->previous)) return false;
+static __always_inline bool is_aimed_at(const struct zq_message_head* head, const struct zq_conversation* connection,
+                                        bool is_delivery) {
+  if (!aim.is_armed || (aim.is_delivery != 0) != is_delivery || connection->state != ZQ_OPEN) return false;
+  if (!matches(&aim.request, head) || !matches(&aim.previous, &connection->previous)) return false;
   if (aim.passes > 0) {
     --aim.passes;
     return false;
@@ -122,7 +124,7 @@ int zq_from_client(struct __sk_buff* skb) {
   asm volatile("" : "+r"(length));
   if (length < 1 || length > sizeof message.head) return ZQ_PASS;
   bpf_skb_load_bytes(skb, segment.data_at, &message.head, length);
-  message.is_hit = connection->state == ZQ_OPEN && is_aimed_at(&message.head, connection);
+  message.is_hit = is_aimed_at(&message.head, connection, false);
   if (message.is_hit) connection->state = aim.loses_reply ? ZQ_LOSES_REPLY : ZQ_CUT;
   connection->previous = message.head;
   report(&message, &segment, ZQ_MESSAGE_REQUEST);
@@ -133,11 +135,18 @@ SEC("cgroup_skb/egress")
 int zq_to_client(struct __sk_buff* skb) {
   struct zq_spoken_segment segment = {};
   if (!read_segment(skb, false, &segment) || segment.flags & ZQ_RST) return ZQ_PASS;
+  // A subscriber may have sent nothing since the gate was opened.
+  bpf_map_update_elem(&connections, &segment.client, &new_connection, BPF_NOEXIST);
   struct zq_conversation* connection = bpf_map_lookup_elem(&connections, &segment.client);
   if (!connection) return ZQ_PASS;
-  if (segment.size > 0 && connection->awaits_reply && connection->state != ZQ_CUT) {
-    struct zq_message message = {.is_hit = connection->state == ZQ_LOSES_REPLY};
+  if (segment.size > 0 && connection->state != ZQ_CUT) {
+    const __u64 now = bpf_ktime_get_ns();
+    const bool is_new = connection->awaits_reply || now - connection->received_ns >= ZQ_PAUSE_NS;
+    connection->received_ns = now;
     connection->awaits_reply = false;
+    if (!is_new) return ZQ_PASS;
+    struct zq_message message = {.head = connection->previous};
+    message.is_hit = connection->state == ZQ_LOSES_REPLY || is_aimed_at(&message.head, connection, true);
     if (message.is_hit) connection->state = ZQ_CUT;
     report(&message, &segment, ZQ_MESSAGE_REPLY);
   }

@@ -42,6 +42,24 @@ std::optional<std::size_t> hit_with(const MessageAim& aim, SeenExchanges& journe
   return std::nullopt;
 }
 
+TEST(JourneyExchanges, IncludeTheJobThatAWaitingWorkerGets) {
+  constexpr auto kReply = SeenMessage::Kind::kReply;
+  const MessageHead pop = head_with("BRPOP jobs 1");
+  const std::vector<SeenMessage> idle{{.kind = kReply, .client = {.port = 2}, .head = pop},
+                                      {.client = {.port = 2}, .head = pop}};
+  std::vector<SeenMessage> messages{{.client = {.port = 1}, .head = head_with("lpush jobs order")},
+                                    {.kind = kReply, .client = {.port = 1}},
+                                    {.kind = kReply, .client = {.port = 2}, .head = pop},
+                                    {.client = {.port = 2}, .head = pop}};
+  const JourneyExchanges learned(exchanges_in(idle), std::vector(2, exchanges_in(messages)));
+  ASSERT_EQ(learned.size(), 2U) << "the worker's next wait is background";
+  EXPECT_FALSE(learned.aim_at(0, true).is_delivery);
+  EXPECT_TRUE(learned.aim_at(1, true).is_delivery);
+  messages[2].is_hit = true;
+  EXPECT_TRUE(learned.has_hit(1, exchanges_in(messages)));
+  EXPECT_FALSE(learned.has_hit(0, exchanges_in(messages)));
+}
+
 TEST(JourneyExchanges, AreHitAmongABackgroundTaskAndOnAnyConnection) {
   const std::vector<std::string> poll{"BEGIN", "SELECT job FROM queue FOR UPDATE", "COMMIT"};
   for (unsigned seed = 0; seed < 50; ++seed) {
