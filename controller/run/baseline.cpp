@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "controller/plan/addresses/attribution.h"
 #include "controller/plan/safety/bystanders.h"
 #include "controller/plan/safety/limits.h"
@@ -37,7 +38,8 @@ constexpr Nanos kBystandersEach = std::chrono::seconds(5);
 
 // Attaches the packet filter on all nodes. Returns the random seed that selects the connections a fault drops.
 Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const ControlPath& control) {
-  run.listener.step(fmt::format("arming {} nodes in {} groups", run.cluster.nodes.size(), plan.groups.size()));
+  run.listener.step(
+      fmt::format("arming {} in {}", plural(run.cluster.nodes.size(), "node"), plural(plan.groups.size(), "group")));
   const auto requests = arm_requests(run.cluster, plan, run.fleet.run(), run.options.arm, control);
   const auto replies = run.fleet.faults().arm(requests, /*needs_all=*/true, run.stop);
   std::vector<NodeMessage> problems;

@@ -310,6 +310,7 @@ std::string describe_injection(const RunReport& report, std::span<const FaultPro
   if (!cut.nodes.empty()) sentences.push_back(describe_partition(report, cut));
   if (!impaired.nodes.empty()) sentences.push_back(describe_impairment(report, impaired, proofs));
   if (!report.processes.empty()) sentences.push_back(describe_steps(report));
+  if (!report.cuts.empty()) sentences.emplace_back("Single messages were lost, one in each journey; see --timeline.");
   // Nodes report their packet counters at the run's end, so missing counters do not mean that there was no fault.
   if (sentences.empty() && run.fault_mono_ns && run.goes_on()) {
     sentences.emplace_back("The nodes have not reported their packet counters yet.");

@@ -186,12 +186,14 @@ class Cutter {
       cuts_.emplace_back(planned).outcome = CutOutcome::kSkipped;
       return {};
     }
+    // The exchange cannot follow the response by more than it follows the journey's first one.
+    const Nanos usual_tail = std::min(learned[exchange].after + kQuietAfterJourney, kQuietInLearning);
     for (int tries = 0, misses = 0; tries < kTriesOfCut; ++tries) {
       MessageCut made = planned;
       made.from = run_.clock.now();
       (void)gate_.take();
       gate_.aim(learned.aim_at(exchange, choice.loses_reply));
-      const Result<Journey> journey = take_journey(choice, kQuietInLearning);
+      const Result<Journey> journey = take_journey(choice, tries == 0 ? usual_tail : kQuietInLearning);
       gate_.aim(std::nullopt);
       ZQ_RETURN_IF_ERROR(journey);
       made.until = run_.clock.now();

@@ -215,6 +215,9 @@ SurvivalTable table_of_failovers(const Survival& survival) {
       table.notes.push_back(fmt::format("Not run: {} for {} ({})", run.fault, run.place, run.why_not));
     for (const auto& [harm, cut] : run.harmful_cuts | std::views::take(kHarmfulCutsShown))
       add_once(table.notes, fmt::format("{}. To repeat only that, add --cut {}", as_sentence(harm), cut));
+    if (run.harmful_cuts.size() > kHarmfulCutsShown)
+      table.notes.push_back(
+          fmt::format("{} more did harm; --json lists all.", run.harmful_cuts.size() - kHarmfulCutsShown));
   }
   if (std::ranges::any_of(survival.runs, [](const SurvivalRun& run) { return !run.forecasts.empty(); })) {
     table.notes.emplace_back(
@@ -231,6 +234,8 @@ VerdictScope scope_of_failovers(const Survival& survival) {
   std::vector<std::string> cuts;
   for (const SurvivalRun& run : survival.runs) {
     if (run.cuts > 0) add_once(cuts, fmt::format("{} with {}", plural(run.cuts, "lost message"), run.place));
+    if (run.cuts > 0)
+      add_once(scope.not_checked, "a lost reply after which the store closes the connection in good order");
     if (run.skipped_cuts > 0)
       add_once(
           scope.not_checked,
