@@ -15,6 +15,7 @@
 #include "agent/toml/toml_writer.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "experiments/format/cluster/service_parse.h"
+#include "experiments/format/cluster/step_parse.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/plain_words.h"
 #include "experiments/format/recording/value_source.h"

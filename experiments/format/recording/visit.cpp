@@ -9,6 +9,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "experiments/format/cluster/step_parse.h"
 #include "experiments/format/plain_words.h"
 #include "experiments/format/recording/value_source.h"
 
@@ -22,7 +23,7 @@ constexpr std::size_t kShortestTypedText = 3, kLongestTypedText = 2000;
 
 // Returns "example.com" for the host api.example.com.
 std::string site_of(const std::string& url) {
-  const std::string host = lower_case(parse_url(url).host);
+  std::string host = lower_case(parse_url(url).host);
   const std::size_t last = host.rfind('.');
   if (IpAddress::parse(host) || last == host.npos || last == 0) return host;
   return host.substr(host.rfind('.', last - 1) + 1);

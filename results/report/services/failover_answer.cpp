@@ -235,7 +235,8 @@ VerdictScope scope_of_failovers(const Survival& survival) {
   for (const SurvivalRun& run : survival.runs) {
     if (run.cuts > 0) add_once(cuts, fmt::format("{} with {}", plural(run.cuts, "lost message"), run.place));
     if (run.cuts > 0)
-      add_once(scope.not_checked, "a lost reply after which the store closes the connection in good order");
+      add_once(scope.not_checked,
+               std::string("a lost reply after which the store closes the connection in good order"));
     if (run.skipped_cuts > 0)
       add_once(
           scope.not_checked,
