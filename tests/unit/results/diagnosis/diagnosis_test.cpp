@@ -41,7 +41,9 @@ TEST_F(DiagnosedShop, HarmlessLinksAreNoCause) {
   logs("over before the deadline", 0);
   EXPECT_THAT(suspects(), IsEmpty());
   EXPECT_THAT(diagnose_services(test::evaluated(run_)).at(0).logs,
-              ElementsAre(testing::Field(&QuotedLog::example, "out of memory")));
+              ElementsAre(testing::Field(&QuotedLog::example, "out of memory"),
+                          testing::Field(&QuotedLog::example, "over before the deadline")))
+      << "without a cause, an early line may be the only clue";
 }
 
 TEST_F(DiagnosedShop, ALostEntryIsSuspectOnlyIfFailedRequestsMayHaveUsedIt) {

@@ -192,7 +192,7 @@ TEST_F(RolesInShop, ABalancerWithoutClientsOnlyChecksHealth) {
 TEST_F(RolesInShop, AttemptsThatEndEarlyDoNotExplainALongFailure) {
   listens({"a1", "c1"}, "stock", 9000);
   talks(link("shop", "a1", 9000), kBusy, kRetrying);
-  EXPECT_THAT(first_text().remedy, HasSubstr("health checks"));
+  EXPECT_THAT(first_text().remedy, HasSubstr("connect timeout"));
   for (ConnectionGroup& group : run_.connections.groups) {
     if (group.port != 9000 || group.at_mono_ns <= at(0)) continue;
     if (group.at_mono_ns == at(40))

@@ -102,8 +102,7 @@ TEST_F(ShopWithSurvivingStore, RejectedLoginsPointToTheSessionsOfALostInstance) 
 }
 
 TEST_F(ShopWithSurvivingStore, AConsumerThatIsIdleOnItsNewConnectionHasNotSubscribedAgain) {
-  fails(0, 120);
-  std::erase_if(run_.verdicts, [](const Check& check) { return check.question == Question::kDuringFault; });
+  fails(60, 120);
   listens({"a1"}, "broker", 1883);
   talks(link("shop", "a1", 1883), kBusy, {.connecting = 1}, kBusy);
   talks(link("worker", "a1", 1883), kBusy, {.connecting = 1}, {.established = 1});

@@ -187,7 +187,7 @@ TEST(CurlCommand, IsTheSameForBashAndWindows) {
     const StepSpec step = step_of_curl(command);
     EXPECT_EQ(step.http, "http://shop/orders?a=1&b=2") << command;
     EXPECT_EQ(step.method, "POST");
-    EXPECT_EQ(step.body, "{\"note\": \"it's 50% \xc3\xa9\"}") << command;
+    EXPECT_EQ(step.body, "{\"note\":\"it's 50% \xc3\xa9\"}") << command;
   }
 }
 
