@@ -84,9 +84,9 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
                 nearest_hint(zone, zones, "it has"));
   }
   if (all.size() > 1) return chosen;
-  if (cluster.compose() != nullptr && cluster.nodes.size() == 1) {
+  if (!cluster.has_file && cluster.nodes.size() == 1) {
     return fail(ErrorCode::kInput,
-                "cannot lose a zone: the project has only one container with a network, {}, so none would be left; add "
+                "cannot lose a zone: there is only one container or node, {}, so none would be left; add "
                 "its store or a replica",
                 cluster.nodes.front().name);
   }

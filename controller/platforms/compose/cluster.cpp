@@ -73,9 +73,9 @@ Result<std::set<std::string>> entry_points(const std::string& target, const std:
       hint = fmt::format("; the clients run inside its networks, so write {}:{}", container.service, port->second);
   }
   if (!nodes.empty()) return nodes;
-  if (const auto guest = std::ranges::find(containers, lower_case(url.host), &Container::service);
-      guest != containers.end() && !guest->owns_network) {
-    const auto owner = std::ranges::find(containers, guest->node, &Container::name);
+  if (const auto sharer = std::ranges::find(containers, lower_case(url.host), &Container::service);
+      sharer != containers.end() && !sharer->owns_network) {
+    const auto owner = std::ranges::find(containers, sharer->node, &Container::name);
     return fail(ErrorCode::kInput,
                 "cannot send requests to '{}': its `network_mode` leaves it no network of its own; {}", url.host,
                 owner == containers.end() ? "remove that key in a further --compose file"

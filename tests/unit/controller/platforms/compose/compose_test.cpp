@@ -285,8 +285,8 @@ TEST_F(ComposeProject, ServicesWithLikeNamesAreTwoNodes) {
 
 TEST_F(ComposeProject, AUrlOfAServiceWithoutItsOwnNetworkIsRefusedWithTheWay) {
   const auto refusal = [&](const char* mode) {
-    model_["services"]["guest"] = {{"image", "guest"}, {"network_mode", mode}};
-    return cluster_of("compose.yaml", "", {}, planned_containers(model_), {"http://guest/"}).error().message;
+    model_["services"]["sidecar"] = {{"image", "sidecar"}, {"network_mode", mode}};
+    return cluster_of("compose.yaml", "", {}, planned_containers(model_), {"http://sidecar/"}).error().message;
   };
   EXPECT_THAT(refusal("service:db"), testing::HasSubstr("it listens in that of db"));
   EXPECT_THAT(refusal("host"), testing::HasSubstr("remove that key"));
