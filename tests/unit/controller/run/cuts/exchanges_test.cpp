@@ -22,8 +22,8 @@ MessageHead head_with(const std::string& bytes) {
 SeenExchanges requests_on(const std::vector<std::pair<std::uint16_t, std::string>>& requests) {
   std::vector<SeenMessage> messages;
   for (const auto& [port, text] : requests) {
-    messages.push_back({.client = {.port = port}, .head = head_with(text)});
-    messages.push_back({.kind = SeenMessage::Kind::kReply, .client = {.port = port}});
+    messages.push_back({.client = {{}, port}, .head = head_with(text)});
+    messages.push_back({.kind = SeenMessage::Kind::kReply, .client = {{}, port}});
   }
   return exchanges_in(messages);
 }
@@ -45,12 +45,12 @@ std::optional<std::size_t> hit_with(const MessageAim& aim, SeenExchanges& journe
 TEST(JourneyExchanges, IncludeTheJobThatAWaitingWorkerGets) {
   constexpr auto kReply = SeenMessage::Kind::kReply;
   const MessageHead pop = head_with("BRPOP jobs 1");
-  const std::vector<SeenMessage> idle{{.kind = kReply, .client = {.port = 2}, .head = pop},
-                                      {.client = {.port = 2}, .head = pop}};
-  std::vector<SeenMessage> messages{{.client = {.port = 1}, .head = head_with("lpush jobs order")},
-                                    {.kind = kReply, .client = {.port = 1}},
-                                    {.kind = kReply, .client = {.port = 2}, .head = pop},
-                                    {.client = {.port = 2}, .head = pop}};
+  const std::vector<SeenMessage> idle{{.kind = kReply, .client = {{}, 2}, .head = pop},
+                                      {.client = {{}, 2}, .head = pop}};
+  std::vector<SeenMessage> messages{{.client = {{}, 1}, .head = head_with("lpush jobs order")},
+                                    {.kind = kReply, .client = {{}, 1}},
+                                    {.kind = kReply, .client = {{}, 2}, .head = pop},
+                                    {.client = {{}, 2}, .head = pop}};
   const JourneyExchanges learned(exchanges_in(idle), std::vector(2, exchanges_in(messages)));
   ASSERT_EQ(learned.size(), 2U) << "the worker's next wait is background";
   EXPECT_FALSE(learned.aim_at(0, true).is_delivery);
