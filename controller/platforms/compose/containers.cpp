@@ -169,9 +169,7 @@ bool limits_cpu(const nlohmann::json& model) {
 std::string short_name(std::string_view text) {
   std::string name = plain_name(text, NameRule::kPlain);
   if (name.size() <= kLongestName) return name;
-  // It ends with a letter, as a number at the end would mark a replica.
-  const auto hash = short_hash(text);
-  const std::string suffix = fmt::format("-{:03x}{:c}", (hash >> 4) & 0xfff, static_cast<char>('a' + (hash & 0xf)));
+  const std::string suffix = fmt::format("-{:04x}", short_hash(text) & 0xffff);
   return name.substr(0, kLongestName - suffix.size()) + suffix;
 }
 

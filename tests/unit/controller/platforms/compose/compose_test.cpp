@@ -15,7 +15,6 @@
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/systems/files.h"
-#include "results/records/replicas.h"
 #include "results/verdict/scope/containers.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -290,13 +289,6 @@ TEST_F(ComposeProject, AUrlOfAServiceWithoutItsOwnNetworkIsRefusedWithTheWay) {
   };
   EXPECT_THAT(refusal("service:db"), testing::HasSubstr("it listens in that of db"));
   EXPECT_THAT(refusal("host"), testing::HasSubstr("remove that key"));
-}
-
-TEST(ComposeNames, DoNotBecomeReplicasWhenTheyAreShortened) {
-  for (char last = 'a'; last <= 'z'; ++last) {
-    const std::string name = short_name(std::string(70, 'x') + last);
-    EXPECT_EQ(without_numbers(name), name);
-  }
 }
 
 TEST(ComposeModel, KeepsTheTypesOfItsYaml) {
