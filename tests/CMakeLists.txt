@@ -198,7 +198,7 @@ zq_test(alerting_test FILES e2e/alerting_test.cpp LINK zq_run absl::time LABELS 
 add_dependencies(alerting_test zonequake zonequake-agent zonequake-load)
 zq_test(large_fleet_test FILES e2e/large_fleet_test.cpp LINK zq_simulated_agents LABELS short TIMEOUT 600)
 add_dependencies(large_fleet_test zonequake)
-zq_test(e2e_test DIRS e2e LINK zq_results zq_dataplane)
+zq_test(e2e_test DIRS e2e LINK zq_plan zq_results zq_dataplane)
 
 # zq_whole_runs(LABEL WEIGHT patterns...): labels the tests of e2e_test that match, and that no earlier call has taken.
 set(taken_runs "CrashDocument.*")
