@@ -164,7 +164,7 @@ TEST(JourneyRequests, UploadFilesAndAreSigned) {
   ::setenv("ZQ_TEST_KEYS", "AKID:s3cr3tk3y", 1);
   Request seen;
   const Server server = http_server([&](const Request& request) {
-    seen = request;
+    if (request.head.contains(" HTTP/1.1\r\n")) seen = request;  // the server takes a late body for a request too
     return Response();
   });
   const std::string upload =
