@@ -265,6 +265,7 @@ class StepReader {
   void read_read_back(TomlTable& table, StepSpec& step) {
     StepSpec& read = step.read_back.emplace_back(read_part(table));
     read.contains = read_text(table, "contains");
+    read.wrong = read_expression(table, "wrong");
     step.found = read_expression(table, "found");
     table.finish();
     for (const std::string& name : own_values_) {

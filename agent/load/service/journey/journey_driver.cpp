@@ -291,6 +291,11 @@ class JourneyDriver : public RequestDriver {
     const Result<std::uint32_t> copies = sender_.count_copies(*reader.task->step, result, values);
     if (!copies) return fail(ErrorCode::kUnavailable, "{}", sender_.masked(copies.error().message, values));
     WriteLedger::Reading reading{*copies, result.status, !result.final_url.empty(), keys_of_object(result.body)};
+    if (result.status / 100 == 2) {
+      const Result<bool> is_wrong = sender_.has_wrong_data(reader.task->step->read_back(), result, values);
+      if (!is_wrong) return fail(ErrorCode::kUnavailable, "{}", sender_.masked(is_wrong.error().message, values));
+      reading.is_wrong = *is_wrong;
+    }
     reading.shows_mark = shows_mark(result.body, mark);
     const std::vector<std::string> name = name_in_removal(*reader.task->step, values);
     reading.shows_name = !name.empty() && shows_beside_mark(result.body, mark, name);

@@ -281,14 +281,12 @@ std::optional<QueryResult> StepSender::check(const JourneyStep& step, const Quer
   }
   if (step.kind() == JourneyStep::HTTP && !has_wanted_status(step.http(), step.status(), answer))
     return refuse(answer.body);
-  if (!step.wrong().empty()) {
-    Result<json> is_wrong = evaluate(step.wrong(), answer, values);
-    if (!is_wrong) return failure_of(std::move(is_wrong).error().with_context("`wrong`"), answer);
-    if (is_true(*is_wrong)) {
-      QueryResult failure = refuse("`wrong` holds for the response");
-      failure.cause = ServiceReport::WRONG_DATA;
-      return failure;
-    }
+  const Result<bool> is_wrong = has_wrong_data(step, answer, values);
+  if (!is_wrong) return failure_of(is_wrong.error(), answer);
+  if (*is_wrong) {
+    QueryResult failure = refuse("`wrong` holds for the response");
+    failure.cause = ServiceReport::WRONG_DATA;
+    return failure;
   }
   if (step.kind() == JourneyStep::HTTP) {
     if (const Status content = check_content(step, answer, values); !content) {
@@ -306,6 +304,13 @@ std::optional<QueryResult> StepSender::check(const JourneyStep& step, const Quer
   }
   const Status kept = keep(step, answer, values);
   return kept ? std::nullopt : std::optional(failure_of(kept.error(), answer));
+}
+
+Result<bool> StepSender::has_wrong_data(const JourneyStep& step, const QueryResult& answer, const json& values) {
+  if (step.wrong().empty()) return false;
+  Result<json> is_wrong = evaluate(step.wrong(), answer, values);
+  if (!is_wrong) return std::unexpected(std::move(is_wrong).error().with_context("`wrong`"));
+  return is_true(*is_wrong);
 }
 
 bool StepSender::is_refusal(const JourneyStep& step, const QueryResult& answer, const json& values) {

@@ -36,6 +36,9 @@ class StepSender {
   // Returns the failure that an ANSWER is, which is never an ANSWER itself. Otherwise it adds what the step keeps.
   [[nodiscard]] std::optional<QueryResult> check(const JourneyStep& step, const QueryResult& answer,
                                                  nlohmann::json& values);
+  // Returns whether the step's `wrong` holds for the response.
+  [[nodiscard]] Result<bool> has_wrong_data(const JourneyStep& step, const QueryResult& answer,
+                                            const nlohmann::json& values);
   // Returns whether the step's `refused` holds for the response. That of a page after the write says nothing.
   [[nodiscard]] bool is_refusal(const JourneyStep& step, const QueryResult& answer, const nlohmann::json& values);
   // Returns how often an ANSWER to the `read_back` of `write` has that write. Fails if it does not say.

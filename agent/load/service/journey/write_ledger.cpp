@@ -265,6 +265,10 @@ std::uint32_t WriteLedger::copies_in(const Task& task, const Reading& reading) c
 std::optional<WriteLedger::Task> WriteLedger::finish(const Task& task, Result<Reading> reading, MonoTime now) {
   if (task.kind == Task::Kind::kFindTarget) return finish_target(task, reading, now);
   if (reading) reading->copies = copies_in(task, *reading);
+  // If it held for a settled write or for none at all, it would fail any run.
+  const bool must_be_sound = task.kind == Task::Kind::kFindKnown || task.kind == Task::Kind::kFindUnwritten;
+  if (must_be_sound && reading && reading->is_wrong)
+    reading = fail(ErrorCode::kInput, "its `wrong` holds without a fault");
   if (task.kind == Task::Kind::kFindToRemove) return finish_search(task, reading, now);
   if (task.kind == Task::Kind::kRead) {
     finish_read(task, reading, now);
@@ -387,6 +391,7 @@ void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, 
   last_read_ = now;
   entry.most_copies = std::max(entry.most_copies, reading->copies);
   entry.was_absent |= reading->copies == 0;
+  entry.was_sound |= !reading->is_wrong;
   // The reads that it needs by now replace those that were pending.
   const int still_wanted = entry.reads_wanted - entry.reads++;
   entry.reads_wanted = std::max(entry.reads, reads_needed(entry));
@@ -399,8 +404,8 @@ void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, 
 }
 
 std::uint8_t WriteLedger::reads_needed(const Entry& entry) {
-  if (entry.write.outcome != ReportedWrite::ACKNOWLEDGED || entry.most_copies > 0 || is_abandoned_)
-    return kReadsOfWrite;
+  const bool is_missing = entry.write.outcome == ReportedWrite::ACKNOWLEDGED && entry.most_copies == 0;
+  if (is_abandoned_ || (entry.was_sound && !is_missing)) return kReadsOfWrite;
   return writes_[entry.write.step].do_replicas_differ ? kReadsOfDifferentReplicas : kReadsOfMissingWrite;
 }
 
@@ -410,8 +415,9 @@ void WriteLedger::judge(const Task& task, MonoTime now) {
   const bool is_acknowledged = entry.write.outcome == ReportedWrite::ACKNOWLEDGED;
   const std::uint32_t copies = entry.most_copies;
   const bool is_unsteady = is_acknowledged && entry.was_absent && copies == 1;
-  const bool is_right =
+  const bool has_right_count =
       entry.write.outcome == ReportedWrite::UNANSWERED ? copies <= 1 : copies == (is_acknowledged ? 1 : 0);
+  const bool is_right = has_right_count && entry.was_sound;
   set_there(entry, copies > 0);
   if (!is_abandoned_) {
     ReportedWrite& reported = announce(entry.write, task.values);
@@ -421,6 +427,10 @@ void WriteLedger::judge(const Task& task, MonoTime now) {
       reported.set_copies(copies);
       reported.set_is_partly_found(is_unsteady);
       if (!is_right || is_unsteady) reported.set_detail(describe_values(task.step->identity(), task.values));
+      if (has_right_count && !entry.was_sound) {
+        reported.set_outcome(ReportedWrite::WRONG_DATA);
+        reported.set_detail("`wrong` holds for its read-back");
+      }
     }
   }
   if (copies == 0 || !task.step->has_remove()) return end_tasks(entry, entry.tasks_left);

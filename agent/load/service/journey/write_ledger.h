@@ -76,6 +76,7 @@ class WriteLedger {
     std::string keys = {};  // those of a JSON object that are not null
     bool shows_mark = false;
     bool shows_name = false;  // it has the name_in_removal() of the write beside its mark
+    bool is_wrong = false;    // the `wrong` of the read-back holds, as for an order without its invoice
   };
   // Returns the reading's copies, or 0 if it lacks the mark that the baseline's read has shown.
   [[nodiscard]] std::uint32_t copies_in(const Task& task, const Reading& reading) const;
@@ -100,6 +101,7 @@ class WriteLedger {
     std::uint8_t reads = 0, reads_wanted = 0;  // those that count, and how many it needs by now
     std::uint32_t most_copies = 0;             // that one of those has found
     bool was_absent = false;                   // one of those has found none
+    bool was_sound = false;                    // one of those has shown no wrong data
     bool is_there = false;                     // it counts in Writes::there
     bool was_found = false, was_missed = false;
     std::optional<MonoTime> removed_at = {};  // set only if a read has yet to show that it is gone

@@ -419,6 +419,30 @@ TEST(JourneyWrites, AreReadBackAsTheServerHasThem) {
   }
 }
 
+TEST(JourneyWrites, AreWrongIfOnlyOneOfTheirPartsFollowsAnError) {
+  std::set<std::string> orders;
+  std::string without_job;
+  std::optional<Server> server = http_server([&](const Request& request) -> Response {
+    const std::string id = request.last_segment();
+    if (request.path.starts_with("/read"))
+      return {200, fmt::format("[{}, {}]", orders.count(id), id == without_job ? 0 : orders.count(id))};
+    orders.insert(id);
+    if (orders.size() == 30) without_job = id;
+    return {orders.size() == 30 || orders.size() == 31 ? 500 : 200};
+  });
+  DrivenClient client(client_for(R"(
+settle = "1s"
+[[service.step]]
+http = "URL/order/{unique}"
+read_back = { http = "URL/read/{unique}", found = ".body[0]", wrong = ".body[0] != .body[1]" })",
+                                 server->url("")));
+  ASSERT_TRUE(client.write_and_read_back(50));
+  server.reset();
+  ASSERT_TRUE(client.writes.contains(without_job));
+  for (const auto& [id, write] : client.writes)
+    EXPECT_EQ(write.outcome() == ServiceReport::Write::WRONG_DATA, id == without_job);
+}
+
 TEST(JourneyWrites, AreNeitherSentAgainNorRefusedByALaterPage) {
   for (const std::string method : {"GET", "POST"}) {
     std::multiset<std::string> made;

@@ -16,6 +16,7 @@ class WriteLedgerTest : public testing::Test {
   struct Stored {
     std::uint32_t copies = 1;
     MonoTime visible_from = {};
+    MonoTime whole_from = {};  // until then, the read-back's `wrong` holds
   };
   static zonequake::Journey journey() {
     zonequake::Journey result;
@@ -39,6 +40,7 @@ class WriteLedgerTest : public testing::Test {
     for (const LedgerWrite& each : report.writes()) {
       if (each.has_copies()) copies_[each.unique()] = each.copies();
       details_[each.unique()] = each.detail();
+      if (each.outcome() == LedgerWrite::WRONG_DATA) with_wrong_data_.insert(each.unique());
       if (each.is_partly_found()) partly_found_.insert(each.unique());
     }
     state_ = report.read_back();
@@ -50,7 +52,8 @@ class WriteLedgerTest : public testing::Test {
   }
   WriteLedger::Reading truth(const std::string& id) {
     const std::uint32_t copies = server_.contains(id) && now_ >= server_[id].visible_from ? server_[id].copies : 0;
-    return {copies, copies > 0 ? 200 : 404};
+    return {
+        .copies = copies, .status = copies > 0 ? 200 : 404, .is_wrong = copies > 0 && now_ < server_[id].whole_from};
   }
 
   zonequake::Journey journey_ = journey();
@@ -62,7 +65,7 @@ class WriteLedgerTest : public testing::Test {
   };
   std::map<std::string, std::uint32_t> copies_;
   std::map<std::string, std::string> details_;
-  std::set<std::string> partly_found_;
+  std::set<std::string> partly_found_, with_wrong_data_;
   zonequake::ServiceReport::ReadBack state_;
 };
 
@@ -111,6 +114,25 @@ TEST_F(EarlierWritesTest, StayMissedIfOnlyTheHealBringsThemBack) {
   run_for(1min);
   EXPECT_THAT(state_.earlier(), testing::ElementsAre(State::MISSED, State::MISSED, State::FOUND));
   EXPECT_FALSE(state_.reads_earlier());
+}
+
+TEST_F(WriteLedgerTest, FindsAWriteThatStaysHalfDoneEvenIfItsRequestFailed) {
+  prove();
+  const std::set half_done{write({.whole_from = MonoTime::max()}),
+                           write({.whole_from = MonoTime::max()}, LedgerWrite::UNANSWERED)};
+  write({.whole_from = now_ + 9s});
+  write({.copies = 0}, LedgerWrite::UNANSWERED);
+  ledger_.read_back(now_);
+  run_for(1min);
+  EXPECT_EQ(with_wrong_data_, half_done);
+  EXPECT_EQ(state_.pending(), 0U);
+}
+
+TEST_F(WriteLedgerTest, IsNotProvenIfItsWrongHoldsWithoutAFault) {
+  write({.whole_from = MonoTime::max()});
+  run_for(11s);
+  EXPECT_FALSE(state_.is_proven());
+  EXPECT_THAT(state_.problem(), testing::HasSubstr("`wrong` holds without a fault"));
 }
 
 TEST_F(WriteLedgerTest, FindsEachRareLossAndDoubleButNoLagTimeoutOrLateCommit) {
