@@ -140,7 +140,7 @@ void TerminalListener::step(const std::string& text) { line("  " + text); }
 void TerminalListener::planned(const Plan& plan) {
   const BlastRadius& blast = plan.blast;
   if (blast.nodes_impaired.empty()) {
-    line("  plan: no fault (control run)");
+    line("  plan: no node is impaired");
     return;
   }
   line(fmt::format("  plan: {} impaired, {} of {} node pairs{}{}", plural(blast.nodes_impaired.size(), "node"),

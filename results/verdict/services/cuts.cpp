@@ -68,9 +68,10 @@ Check check_of_cuts(const RecordedRun& recorded, const PlannedService& service) 
   if (!missed.empty())
     check.evidence += fmt::format(", but not {}; its messages vary too much, or others look the same",
                                   join_and(missed, kMissesNamed));
-  // A journey that sends the store nothing has no message to lose.
-  const bool is_complete =
-      cuts.empty() ? contains(recorded.findings().codes(), FindingCode::kNoExchange) : missed.empty();
+  // A journey that sends the store nothing has no message to lose. But once a service stops, the others get no turn.
+  const bool had_no_message = contains(recorded.findings().codes(), FindingCode::kNoExchange) &&
+                              std::ranges::none_of(recorded.cuts, &MessageCut::has_stopped);
+  const bool is_complete = cuts.empty() ? had_no_message : missed.empty();
   check.decide(is_complete ? VerdictCode::kHeld : VerdictCode::kNoData);
   return check;
 }

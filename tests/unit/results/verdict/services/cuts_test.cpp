@@ -45,6 +45,14 @@ TEST_F(RunWithCuts, PassesOnlyIfEachHasLandedAndTheServiceWentOn) {
   EXPECT_EQ(verdict(), VerdictKind::kInconclusive) << "the run may have ended before them";
 }
 
+TEST_F(RunWithCuts, ExcusesAServiceWithoutMessagesButNotOneWithoutATurn) {
+  run_.plan.services.push_back({.name = "static", .checks_writes = true});
+  run_.result.scope.findings.push_back({FindingCode::kNoExchange, "static exchanged no message with db-1"});
+  EXPECT_EQ(check_cuts(run_).at(1).verdict, VerdictKind::kConfirmed);
+  run_.cuts[1].has_stopped = true;
+  EXPECT_EQ(check_cuts(run_).at(1).verdict, VerdictKind::kInconclusive);
+}
+
 TEST_F(RunWithCuts, TiesAWrongWriteToTheCutOfItsJourney) {
   run_.service_writes = {{.service = "shop", .node = "", .unique = "w0", .from_mono_ns = 500'000'000},
                          {.service = "shop", .node = "", .unique = "w2", .from_mono_ns = 2'100'000'000}};
