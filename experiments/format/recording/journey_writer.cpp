@@ -285,7 +285,7 @@ class JourneyWriter {
     if (is_password(slot)) return make_secret(slot, slot.value);
     if (tie_to_mark(slot) || (!new_uuid_.value.empty() && slot.replace(new_uuid_.value, new_uuid_.name))) return;
     const bool has_scheme = slot.place == Place::kHeader && slot.name.contains("auth");
-    const std::string value = slot.value.substr(has_scheme ? slot.value.rfind(' ') + 1 : 0);
+    const std::string value = slot.value.substr(has_scheme ? slot.value.find(' ') + 1 : 0);
     if (const std::optional<Source> source = find_source(slot, value, at)) {
       const bool is_segment = slot.place == Place::kPath;
       if (!source->expression.empty())

@@ -157,6 +157,11 @@ TEST_F(RecordedVisit, SaysThatItsLoginHasFailed) {
   EXPECT_THAT(imported_.text, HasSubstr("do NOT log in"));
 }
 
+TEST_F(RecordedVisit, HidesAllOfAnAuthorizationWithSeveralParts) {
+  with_header(posted("/notes", "text=Buy+milk", "{}")["request"], "Authorization", "OAuth id=first1, sig=second2");
+  EXPECT_EQ(service().steps.at(0).headers.at("authorization"), "OAuth {authorization}");
+}
+
 TEST_F(RecordedVisit, KeepsBracesAsText) {
   posted("/graphql", R"({"query": "mutation{add{id}}"})", "{}");
   const std::string body = service().steps.at(0).body;
