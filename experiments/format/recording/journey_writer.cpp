@@ -140,13 +140,15 @@ class JourneyWriter {
   // Returns the first request that has sent the slot's value in the same role, which no later response can be the
   // source of.
   [[nodiscard]] std::size_t first_use(const Slot& slot, std::size_t at) const {
-    const std::string in_path = fmt::format("/{}/{}", slot.name, slot.value), in_query = slot.name + "=" + slot.value;
+    const std::string in_query = slot.name + "=" + slot.value;
     const auto is_in = [](std::string_view url, const std::string& part) {
       const std::size_t found = url.find(part);
       return found != url.npos && (found + part.size() == url.size() || !is_name_character(url[found + part.size()]));
     };
     const auto has_sent_it = [&](const Exchange& earlier) {
-      return is_in(earlier.url, in_path) || is_in(earlier.url, in_query);
+      // The first segment of a path has no name.
+      const std::string parent = slot.name.empty() ? server_of_url(earlier.url) : "/" + slot.name;
+      return is_in(earlier.url, parent + "/" + slot.value) || is_in(earlier.url, in_query);
     };
     const auto first = std::ranges::find_if(visit_.exchanges | std::views::take(at), has_sent_it);
     return static_cast<std::size_t>(first - visit_.exchanges.begin());
@@ -171,8 +173,17 @@ class JourneyWriter {
            !std::ranges::all_of(words_of_name(value), was_typed);
   }
 
+  // Such a write changes the same record in each journey, so all but the last would seem lost.
+  [[nodiscard]] bool write_has_fixed_id(const std::string& name, const std::string& id) const {
+    return std::ranges::any_of(steps_.at(*visit_.write).request.slots, [&](const Slot& sent) {
+      return sent.place != Place::kHeader && sent.place != Place::kPath && sent.placeholder.empty() &&
+             sent.value == id && (sent.name == name || lower_case(sent.name) == "id");
+    });
+  }
+
   // Only what creates a record, or lists the one that was just written, has a name that the next journey will not get.
   std::optional<Source> source_of_id(const Slot& slot, std::size_t before) const {
+    if (visit_.write && before > *visit_.write && write_has_fixed_id(slot.name, slot.value)) return std::nullopt;
     const std::size_t end = first_use(slot, before);
     for (std::size_t at = visit_.login ? *visit_.login + 1 : 0; at < end; ++at) {
       const bool is_list = only_reads(exchange(at));
@@ -406,7 +417,7 @@ class JourneyWriter {
   bool read_by_guess() {
     const std::size_t write = *visit_.write;
     const std::optional<std::string> id = id_of_record(exchange(write).response);
-    if (!id) return false;
+    if (!id || write_has_fixed_id("id", *id)) return false;
     const std::optional<std::string> expression = expression_for_id(exchange(write).response, {"id", *id});
     if (!expression) return false;
     const std::string url = exchange(write).url.substr(0, exchange(write).url.find('?'));

@@ -162,6 +162,19 @@ TEST_F(RecordedVisit, HidesAllOfAnAuthorizationWithSeveralParts) {
   EXPECT_EQ(service().steps.at(0).headers.at("authorization"), "OAuth {authorization}");
 }
 
+TEST_F(RecordedVisit, ReadsNoRecordBackThatEachJourneyOverwrites) {
+  posted("/api/save", R"({"id": 7, "text": "Buy milk"})", R"({"id": 7})");
+  got("/api/notes/7", R"({"text": "Buy milk"})");
+  EXPECT_FALSE(service().checks_writes()) << imported_.text;
+}
+
+TEST_F(RecordedVisit, TakesNoPageThatExistedBeforeForTheNewRecord) {
+  got("/topic7", "<p>no replies</p>");
+  redirects(posted("/reply", "text=Buy+milk", ""), "/topic7");
+  got("/topic7", "<li>Buy milk</li>");
+  EXPECT_FALSE(service().checks_writes()) << imported_.text;
+}
+
 TEST_F(RecordedVisit, KeepsBracesAsText) {
   posted("/graphql", R"({"query": "mutation{add{id}}"})", "{}");
   const std::string body = service().steps.at(0).body;
