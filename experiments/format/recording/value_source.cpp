@@ -43,7 +43,11 @@ struct Leaf {
 std::string jq_member(const std::string& key) {
   const auto is_plain = [](char letter) { return is_letter(letter) || is_digit(letter) || letter == '_'; };
   if (!key.empty() && is_letter(key.front()) && std::ranges::all_of(key, is_plain)) return "." + key;
-  return "." + json_line(to_plain_text(key));
+  // In a path, only an index has brackets.
+  std::string quoted = json_line(to_plain_text(key));
+  replace_all(quoted, "[", "\\u005b");
+  replace_all(quoted, "]", "\\u005d");
+  return "." + quoted;
 }
 
 // Returns the first that `is_wanted` accepts, among those that are nested least.
@@ -290,8 +294,10 @@ std::optional<std::string> expression_for_count(const Response& response, const 
   });
   if (!leaf) return std::nullopt;
   const std::size_t open = leaf->path.find('['), close = leaf->path.find(']');
+  // In a list inside the record, the mark need not keep its recorded place.
+  const std::string member = leaf->path.substr(close + 1);
   return fmt::format("[{}[]? | select({} | tostring | contains($unique))] | length", leaf->path.substr(0, open),
-                     leaf->path.substr(close + 1).starts_with('.') ? leaf->path.substr(close + 1) : ".");
+                     member.starts_with('.') && !member.contains('[') ? member : ".");
 }
 
 std::optional<std::string> id_of_record(const Response& response) {

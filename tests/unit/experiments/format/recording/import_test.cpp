@@ -175,6 +175,12 @@ TEST_F(RecordedVisit, TakesNoPageThatExistedBeforeForTheNewRecord) {
   EXPECT_FALSE(service().checks_writes()) << imported_.text;
 }
 
+TEST_F(RecordedVisit, FindsAResultAtAnyPlaceOfItsGroup) {
+  posted("/api/notes", R"({"text": "Buy milk"})", "{}");
+  got("/api/notes?q=Buy%20milk", R"({"groups": [{"items": [{"text": "Buy milk"}]}]})");
+  EXPECT_EQ(service().steps.at(0).found, "[.body.groups[]? | select(. | tostring | contains($unique))] | length");
+}
+
 TEST_F(RecordedVisit, KeepsBracesAsText) {
   posted("/graphql", R"({"query": "mutation{add{id}}"})", "{}");
   const std::string body = service().steps.at(0).body;
