@@ -18,6 +18,7 @@
 #include "experiments/format/cluster/step_parse.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/plain_words.h"
+#include "experiments/format/recording/page_links.h"
 #include "experiments/format/recording/value_source.h"
 #include "experiments/format/recording/visit.h"
 
@@ -40,8 +41,6 @@ bool names_token(const std::string& name) {
   return suggests_secret(name) || std::ranges::any_of(std::array{"csrf", "xsrf", "token", "nonce", "authorization"},
                                                       [&](const char* word) { return lower.contains(word); });
 }
-
-bool is_uuid(const std::string& text) { return text.size() == 36 && std::ranges::count(text, '-') == 4; }
 
 std::string plain_word(std::string_view text) {
   std::string word = plain_name(fmt::to_string(fmt::join(words_of_name(text), "-")), NameRule::kPlain);
@@ -360,7 +359,9 @@ class JourneyWriter {
     for (std::size_t at = write + 1; at < visit_.exchanges.size() && reads.size() < kMostReadsTried; ++at) {
       if (only_reads(exchange(at)) && shows_mark(at)) reads.push_back(at);
     }
-    if (read_by_search(reads) || read_by_id(reads) || read_by_link(reads) || read_by_guess()) return;
+    if (read_by_search(reads) || read_by_id(reads) || read_by_entry() || read_by_link(reads) || read_by_revision() ||
+        read_by_guess())
+      return;
     doubt(
         "No request reads just the record that was written, so lost writes are NOT noticed. Record again, and open "
         "that record or search for its text.");
@@ -377,11 +378,11 @@ class JourneyWriter {
       if (asking == request.slots.end()) continue;
       const std::optional<std::string> count = expression_for_count(exchange(at).response, visit_.mark);
       // A page of results repeats the query, so only its link shows a result.
-      const std::optional<std::string> link = expression_for_link(exchange(at).response, visit_.base, visit_.mark);
+      const std::optional<LinkAroundMark> link = link_around_mark(exchange(at).response, visit_.base, visit_.mark);
       if (!count && !link && asking->place != Place::kPath) continue;
       const std::string found = count                           ? *count
                                 : asking->place == Place::kPath ? ""
-                                                                : fmt::format("[{}] | length", *link);
+                                                                : fmt::format("[{}] | length", link->expression);
       read_back_ = {*visit_.write, keys_of_read(request, at)};
       read_back_->keys += found.empty() ? "contains = \"{unique}\"\n" : fmt::format("found = {}\n", jq_string(found));
       finds_copies_ = count.has_value();
@@ -401,16 +402,64 @@ class JourneyWriter {
     return false;
   }
 
+  // A request that the user has not made needs the credentials of the write.
+  void read_unrecorded(std::size_t step, RequestDraft& request) {
+    for (const Slot& slot : steps_.at(*visit_.write).request.slots) {
+      if (slot.place == Place::kHeader &&
+          (slot.name.contains("auth") || slot.name == "accept" || slot.name == "cookie"))
+        request.slots.push_back(slot);
+    }
+    read_back_ = {step, keys_of_read(request, 0) + "contains = \"{unique}\"\n"};
+  }
+
+  void read_kept_link(const Source& link) {
+    const Exchange opened{.url = visit_.base + "/LINK"};
+    RequestDraft request(opened);
+    request.slots.front().replace("LINK", keep(link, "link"));
+    read_unrecorded(link.at, request);
+  }
+
+  bool read_by_entry() {
+    const std::size_t write = *visit_.write;
+    const std::optional<LinkOfEntry> link = link_of_entry(exchange(write).response, visit_.base, visit_.mark);
+    if (!link || write_has_fixed_id("id", link->id)) return false;
+    // An entry that was there before is one that each journey overwrites.
+    const std::string anchor = fmt::format("id=\"{}\"", exchange(write).response.fragment);
+    const auto had_entry = [&](const Exchange& earlier) { return times_shown(earlier.response, anchor) > 0; };
+    if (std::ranges::any_of(visit_.exchanges | std::views::take(write), had_entry)) return false;
+    const Exchange opened{.url = visit_.base + link->target};
+    RequestDraft request(opened);
+    for (Slot& slot : request.slots) {
+      if (slot.value == link->id) slot.replace(link->id, keep({write, link->expression}, "id"));
+    }
+    read_unrecorded(write, request);
+    doubt("The URL of `read_back` is a link beside the text that you did not open. Check that it only reads.");
+    return true;
+  }
+
   bool read_by_link(std::vector<std::size_t> reads) {
     reads.insert(reads.begin(), *visit_.write);
+    const auto earlier = visit_.exchanges | std::views::take(*visit_.write);
     for (const std::size_t at : reads) {
-      const std::optional<std::string> link = expression_for_link(exchange(at).response, visit_.base, visit_.mark);
-      if (!link) continue;
-      read_back_ = {at, fmt::format("http = \"/{{{}}}\"\ncontains = \"{{unique}}\"\n", keep({at, *link}, "link"))};
+      const std::optional<LinkAroundMark> link = link_around_mark(exchange(at).response, visit_.base, visit_.mark);
+      // A place in a page, or a page that existed before, is shared with other writes.
+      if (!link || link->target.contains('#') ||
+          std::ranges::contains(earlier, visit_.base + link->target, &Exchange::url))
+        continue;
+      read_kept_link({at, link->expression});
       doubt("The write is found by its link in a list. That fails if new records are not on the list's first page.");
       return true;
     }
     return false;
+  }
+
+  bool read_by_revision() {
+    const std::size_t write = *visit_.write;
+    const std::optional<std::string> link = expression_for_revision(exchange(write).response, visit_.base, visit_.mark);
+    if (!link) return false;
+    read_kept_link({write, *link});
+    doubt("The write is found in a revision of its page, so it also counts as kept if a later revision lacks it.");
+    return true;
   }
 
   // The check of the writes proves itself before any fault, so a wrong guess cannot give a verdict.
@@ -431,12 +480,7 @@ class JourneyWriter {
       else if (position < written.size() && written[position].place == Place::kPath)
         slot = written[position];
     }
-    for (const Slot& slot : steps_.at(write).request.slots) {
-      if (slot.place == Place::kHeader &&
-          (slot.name.contains("auth") || slot.name == "accept" || slot.name == "cookie"))
-        request.slots.push_back(slot);
-    }
-    read_back_ = {write, keys_of_read(request, 0) + "contains = \"{unique}\"\n"};
+    read_unrecorded(write, request);
     doubt(
         "No request reads just the record that was written. The URL of `read_back` is a guess, which `zonequake try` "
         "checks.");

@@ -32,6 +32,7 @@ struct Response {
   std::vector<NamedText> cookies = {};  // those that it sets, or that the redirects before it have set
   std::string redirect = {};            // an absolute URL
   std::string url = {};                 // where redirects led; empty if there was none
+  std::string fragment = {};            // that the last redirect had, without the '#'; `url` lacks it
 };
 
 struct Exchange {

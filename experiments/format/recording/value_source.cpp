@@ -22,16 +22,8 @@ using nlohmann::json;
 constexpr std::size_t kShortestRandomText = 8;
 // How much of the text around a value is tried, in order to find it again.
 constexpr std::array<std::size_t, 3> kContextLengths{24, 48, 96};
-constexpr std::size_t kLongestLink = 300;  // from its target to its text
 // A page may have thousands of a short value, or of a short context.
 constexpr int kMostOccurrences = 50;
-
-// memmem() is several times as fast as find(), which matters in a large recording.
-std::size_t find_fast(std::string_view text, std::string_view part, std::size_t from = 0) {
-  if (from > text.size() || part.empty()) return text.npos;
-  const void* const found = ::memmem(text.data() + from, text.size() - from, part.data(), part.size());
-  return found == nullptr ? text.npos : static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
-}
 
 // A scalar of a JSON document.
 struct Leaf {
@@ -69,30 +61,6 @@ std::optional<Leaf> find_leaf(const json& document, const std::function<bool(con
     }
   }
   return std::nullopt;
-}
-
-// Any character stands for a quote, because a text in quotes after "token=" would look like a secret in the file.
-std::string regex_of_literal(std::string_view text) {
-  std::string regex;
-  for (const char letter : text) {
-    if (std::string_view("\\^$.|?*+()[]{}").contains(letter)) regex += '\\';
-    regex += letter == '"' || letter == '\'' ? '.' : letter;
-  }
-  return regex;
-}
-
-// Cuts a context off where it has a line break, or something that changes, such as a number or another token.
-std::string_view steady_part(std::string_view text, bool precedes_value) {
-  const auto changes = [](std::string_view word) {
-    return std::ranges::any_of(word, is_digit) || looks_random(word) || to_plain_text(word) != word ||
-           word.find_first_of("\r\n\t") != word.npos;
-  };
-  std::vector<std::string_view> words = parts_between(text, " \"'<>=:,;(){}[]/&?");
-  if (precedes_value) std::ranges::reverse(words);
-  const auto word = std::ranges::find_if(words, changes);
-  if (word == words.end()) return text;
-  const auto at = static_cast<std::size_t>(word->data() - text.data());
-  return precedes_value ? text.substr(at + word->size()) : text.substr(0, at);
 }
 
 // Returns what the regular expression of capture_in() would find first.
@@ -179,6 +147,38 @@ bool has_mark(const json* record, const std::string& mark) {
 
 }  // namespace
 
+// memmem() is several times as fast as find(), which matters in a large recording.
+std::size_t find_fast(std::string_view text, std::string_view part, std::size_t from) {
+  if (from > text.size() || part.empty()) return text.npos;
+  const void* const found = ::memmem(text.data() + from, text.size() - from, part.data(), part.size());
+  return found == nullptr ? text.npos : static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
+}
+
+// Any character stands for a quote, because a text in quotes after "token=" would look like a secret in the file.
+std::string regex_of_literal(std::string_view text) {
+  std::string regex;
+  for (const char letter : text) {
+    if (std::string_view("\\^$.|?*+()[]{}").contains(letter)) regex += '\\';
+    regex += letter == '"' || letter == '\'' ? '.' : letter;
+  }
+  return regex;
+}
+
+std::string_view steady_part(std::string_view text, bool precedes_value) {
+  const auto changes = [](std::string_view word) {
+    return std::ranges::any_of(word, is_digit) || looks_random(word) || to_plain_text(word) != word ||
+           word.find_first_of("\r\n\t") != word.npos;
+  };
+  std::vector<std::string_view> words = parts_between(text, " \"'<>=:,;(){}[]/&?");
+  if (precedes_value) std::ranges::reverse(words);
+  const auto word = std::ranges::find_if(words, changes);
+  if (word == words.end()) return text;
+  const auto at = static_cast<std::size_t>(word->data() - text.data());
+  return precedes_value ? text.substr(at + word->size()) : text.substr(0, at);
+}
+
+bool is_uuid(std::string_view text) { return text.size() == 36 && std::ranges::count(text, '-') == 4; }
+
 bool looks_random(std::string_view text) {
   const auto is_of_token = [](char letter) {
     return is_name_character(letter) || std::string_view("+/=%|:~").contains(letter);
@@ -191,7 +191,7 @@ bool looks_random(std::string_view text) {
                       (std::ranges::count_if(part, is_digit) > 2 || !is_plain_value(part, WordForm::kNumbered)) &&
                       !reads_like_word(part);
              }) ||
-         (text.size() == 36 && std::ranges::count(text, '-') == 4);
+         is_uuid(text);
 }
 
 std::size_t times_shown(const Response& response, const std::string& text) {
@@ -265,25 +265,6 @@ std::optional<std::string> expression_for_id(const Response& response, const Wan
     return leaf->text == wanted.value ? path : path + R"( | split("/")[-1])";
   }
   return wanted.mark.empty() ? expression_for_redirect(response, wanted.value) : std::nullopt;
-}
-
-std::optional<std::string> expression_for_link(const Response& response, const std::string& base,
-                                               const std::string& mark) {
-  constexpr std::string_view kTarget = "href=\"";
-  const std::string_view page = response.body;
-  std::size_t at = 0;
-  for (int tries = 0; tries < kMostOccurrences && (at = find_fast(page, mark, at)) != page.npos; ++tries, ++at) {
-    const std::string_view before = page.substr(at - std::min(at, kLongestLink), std::min(at, kLongestLink));
-    const std::size_t link = before.rfind(kTarget);
-    if (link == before.npos || before.substr(link).contains("</a>") || !before.substr(link).contains('>')) continue;
-    const std::string_view target = before.substr(link + kTarget.size());
-    if (!target.starts_with('/') && !target.starts_with(base + "/")) continue;
-    return fmt::format(
-        R"(.body | capture("href=.(https?://[^/]*)?(?<v>/[^\"]*)((?!</a>|href=)[\\s\\S]){{0,{}}}?" + $unique).v)"
-        R"( | gsub("&amp;"; "&"))",
-        kLongestLink);
-  }
-  return std::nullopt;
 }
 
 std::optional<std::string> expression_for_count(const Response& response, const std::string& mark) {

@@ -46,11 +46,15 @@ void follow_redirects(std::vector<Exchange>& exchanges) {
     Response& response = (--at)->response;
     if (response.redirect.empty()) continue;
     const std::string target = response.redirect.substr(0, response.redirect.find('#'));
+    const std::string fragment = response.redirect.substr(std::min(target.size() + 1, response.redirect.size()));
     const auto end = at + std::min(kLongestGapOfRedirect, exchanges.end() - at);
     const auto next = std::ranges::find(at + 1, end, target, &Exchange::url);
     std::vector<NamedText> cookies = std::move(response.cookies);
     response = next == end ? Response{.status = 200} : next->response;
-    if (response.url.empty()) response.url = target;
+    if (response.url.empty()) {
+      response.url = target;
+      response.fragment = fragment;
+    }
     response.cookies.append_range(cookies);
   }
 }

@@ -181,6 +181,43 @@ TEST_F(RecordedVisit, FindsAResultAtAnyPlaceOfItsGroup) {
   EXPECT_EQ(service().steps.at(0).found, "[.body.groups[]? | select(. | tostring | contains($unique))] | length");
 }
 
+TEST_F(RecordedVisit, OpensTheEntryThatItsRedirectNames) {
+  redirects(posted("/reply", "text=Buy+milk", ""), "/?p=1#reply-2");
+  got("/?p=1", R"(<li id="reply-1"><a href="/admin?do=edit&#038;c=1">Edit</a> Hello</li>
+      <li id="reply-2"><a href="/admin?do=delete&amp;c=2">Delete</a> <a href='/?p=1&amp;view=2'>Quote</a>
+      <a href="http://shop:8080/admin?do=edit&#038;c=2">Edit</a> Buy milk</li>)");
+  EXPECT_EQ(service().steps.at(0).read_back.at(0).http, "http://shop:8080/admin?do=edit&c={id}");
+  EXPECT_THAT(imported_.text, HasSubstr(R"jq(keep.id = '.url | capture("#reply-(?<v>[0-9]+)").v')jq"));
+}
+
+TEST_F(RecordedVisit, FollowsNoLinkOfAnEntryThatActsOrOpensAList) {
+  redirects(posted("/reply", "text=Buy+milk", ""), "/topic#reply-2");
+  got("/topic", R"(<li id="reply-2"><a href="/topic#reply-2">Buy milk</a> <a href="/hide/2">Hide</a>
+      <a href="/view/page/2">More</a> <a href="http://other/replies/2">Copy</a></li>
+      <li id="reply-3"><a href="/replies/2">In reply to</a></li>)");
+  EXPECT_FALSE(service().checks_writes()) << imported_.text;
+}
+
+TEST_F(RecordedVisit, OpensNoEntryThatEachJourneyOverwrites) {
+  got("/topic", R"(<li id="reply-2"><a href="/replies/2">Open</a> Hello</li>)");
+  redirects(posted("/change", "text=Buy+milk", ""), "/topic#reply-2");
+  got("/topic", R"(<li id="reply-2"><a href="/replies/2">Open</a> Buy milk</li>)");
+  EXPECT_FALSE(service().checks_writes()) << imported_.text;
+}
+
+TEST_F(RecordedVisit, ReadsTheRevisionOfAPageThatLaterWritesChange) {
+  redirects(posted("/wiki/Home", "text=Buy+milk", ""), "/wiki/Home");
+  got("/wiki/Home", R"(<p>Buy milk</p><a href="/wiki/Home?r=4" title="Permanent link to this revision">Link</a>)");
+  EXPECT_EQ(service().steps.at(0).read_back.at(0).http, "http://shop:8080/{link}");
+  EXPECT_THAT(imported_.text, HasSubstr("select(contains($unique))"));
+}
+
+TEST_F(RecordedVisit, TakesNoPermalinkOfAPostForThatOfItsComment) {
+  redirects(posted("/posts/hello", "text=Buy+milk", ""), "/posts/hello");
+  got("/posts/hello", R"(<a href="/?p=4">Permalink</a><li>Buy milk</li>)");
+  EXPECT_FALSE(service().checks_writes()) << imported_.text;
+}
+
 TEST_F(RecordedVisit, KeepsBracesAsText) {
   posted("/graphql", R"({"query": "mutation{add{id}}"})", "{}");
   const std::string body = service().steps.at(0).body;
