@@ -164,11 +164,12 @@ class JourneyWriter {
     return found;
   }
 
-  // In "/ann/issues/7" the number names the record. A slug has the words that were typed.
+  // In "/ann/issues/7" the number names the record, and "/inbox" names none. A slug has the words that were typed.
   [[nodiscard]] bool is_word_of_route(const std::string& value, const Response& response) const {
     const std::string target = response.url.substr(server_of_url(response.url).size());
     const auto was_typed = [&](const std::string& word) { return lower_case(visit_.mark).contains(word); };
-    return std::ranges::none_of(value, is_digit) && !looks_random(value) && std::ranges::any_of(target, is_digit) &&
+    const bool may_be_route = std::ranges::any_of(target, is_digit) || (!target.empty() && is_plain_value(value));
+    return may_be_route && std::ranges::none_of(value, is_digit) && !looks_random(value) &&
            !std::ranges::all_of(words_of_name(value), was_typed);
   }
 
@@ -359,7 +360,7 @@ class JourneyWriter {
     for (std::size_t at = write + 1; at < visit_.exchanges.size() && reads.size() < kMostReadsTried; ++at) {
       if (only_reads(exchange(at)) && shows_mark(at)) reads.push_back(at);
     }
-    if (read_by_search(reads) || read_by_id(reads) || read_by_entry() || read_by_link(reads) || read_by_revision() ||
+    if (read_by_search(reads) || read_by_entry() || read_by_id(reads) || read_by_link(reads) || read_by_revision() ||
         read_by_guess())
       return;
     doubt(

@@ -218,6 +218,12 @@ TEST_F(RecordedVisit, TakesNoPermalinkOfAPostForThatOfItsComment) {
   EXPECT_FALSE(service().checks_writes()) << imported_.text;
 }
 
+TEST_F(RecordedVisit, TakesNoListThatItsRedirectOpensForTheNewRecord) {
+  redirects(posted("/new", "text=Buy+milk", ""), "/notes");
+  got("/notes", "<li>Buy milk</li>");
+  EXPECT_FALSE(service().checks_writes()) << imported_.text;
+}
+
 TEST_F(RecordedVisit, KeepsBracesAsText) {
   posted("/graphql", R"({"query": "mutation{add{id}}"})", "{}");
   const std::string body = service().steps.at(0).body;
