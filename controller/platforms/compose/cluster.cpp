@@ -17,6 +17,7 @@
 #include "controller/platforms/compose/model_yaml.h"
 #include "controller/platforms/compose/project_secrets.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
+#include "controller/platforms/compose/sandbox/host_paths.h"
 #include "controller/platforms/compose/stores.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
@@ -32,6 +33,7 @@ namespace {
 
 constexpr std::uint32_t kFirstPlaceholder = 0xc6120001;  // 198.18.0.1, which RFC 2544 reserves for tests
 constexpr std::size_t kDefaultZones = 3;
+constexpr std::size_t kPathsInWarning = 5;
 
 std::string toml_list(std::vector<std::string> texts) {
   for (std::string& text : texts) text = toml_string(text);
@@ -316,6 +318,19 @@ void warn_of_override(Cluster& cluster) {
   }
 }
 
+// The prompt for a copy lists all that it shares; see describe_exposure().
+void warn_of_mounts(Cluster& cluster, const ComposeSpec& spec) {
+  if (const std::vector<std::string> lacking = lacking_files(parse_json(spec.model)); !lacking.empty()) {
+    cluster.warnings.push_back(
+        fmt::format("cannot find {} for the project's `secrets` or `configs`; a copy needs each file that it uses",
+                    join_and(lacking, kPathsInWarning)));
+  }
+  if (spec.shared.empty()) return;
+  cluster.warnings.push_back(
+      fmt::format("a copy of the project counts as a real cluster, because it can change your {}",
+                  join_and(spec.shared, kPathsInWarning)));
+}
+
 void warn_of_gaps(Cluster& cluster, const std::vector<Container>& planned, const std::vector<Container>& running) {
   for (const Container& container : planned) {
     const auto found = std::ranges::find(running, container.service, &Container::service);
@@ -443,10 +458,9 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
   for (const Container& container : containers) {
     if (container.node.empty()) add_once(spec.unfiltered, container.service);
   }
-  if (!spec.is_attached) spec.shared = shared_with_copy(parse_json(spec.model));
-  if (!spec.shared.empty()) {
-    cluster.warnings.push_back(fmt::format(
-        "a copy of the project counts as a real cluster, because it can change your {}", join_and(spec.shared)));
+  if (!spec.is_attached) {
+    spec.shared = shared_with_copy(parse_json(spec.model));
+    warn_of_mounts(cluster, spec);
   }
   add_host_names(cluster, containers);
   if (!spec.is_attached && spec.shared.empty()) add_applications(cluster, containers, parse_json(spec.model));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
@@ -113,6 +114,7 @@ bool is_own_volume(const nlohmann::json& volume) {
 
 std::vector<std::string> shared_with_copy(const nlohmann::json& model) {
   std::vector<std::string> shared = survey_host_paths(model).shared, keys;
+  std::map<std::string, std::vector<std::string>> services_by_key;
   for (const auto& service : members_at(model, {"services"}).items()) {
     for (const nlohmann::json& mount : json_list(service.value(), {"volumes"})) {
       const std::string source = text_at(mount, {"source"}), type = text_at(mount, {"type"});
@@ -122,14 +124,18 @@ std::vector<std::string> shared_with_copy(const nlohmann::json& model) {
       add_once(shared, type + " " + source);
     }
     for (const auto& setting : service.value().items()) {
-      if (!is_confined(setting.key(), setting.value()))
-        keys.push_back(fmt::format("`{}` of {}", setting.key(), service.key()));
+      if (!is_confined(setting.key(), setting.value())) services_by_key[setting.key()].push_back(service.key());
     }
   }
   for (const auto& network : members_at(model, {"networks"}).items()) {
     if (is_external(network.value()) || json_string(network.value(), {"driver"}).value_or("bridge") != "bridge")
       shared.push_back("network " + network.key());
   }
+  // The user consents to each kind of right, so only the services are shortened.
+  constexpr std::size_t kServicesPerKey = 4;
+  keys.reserve(services_by_key.size());
+  for (const auto& [key, services] : services_by_key)
+    keys.push_back(fmt::format("`{}` of {}", key, join_and(services, kServicesPerKey)));
   if (!keys.empty()) shared.push_back("machine through " + join_and(keys));
   return shared;
 }

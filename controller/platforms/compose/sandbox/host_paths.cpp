@@ -21,6 +21,7 @@ struct MountedPath {
   nlohmann::json::json_pointer place;  // of its source in the model
   std::string path;                    // without symbolic links
   bool may_change = false;             // a container or Docker itself can write there
+  bool is_lacking = false;             // it does not exist, and Docker does not create it
 };
 
 bool is_missing_path(const std::string& path) {
@@ -35,11 +36,17 @@ std::string resolved_path(const std::string& source) {
   return path.has_filename() ? path : path.parent_path();
 }
 
+// Returns a path under which this process finds what the engine would mount. The first process has the files of the
+// engine's machine.
+std::string path_as_engine_has_it(const std::string& path) {
+  return is_shared_with_engine(path) ? path : "/proc/1/root" + path;
+}
+
 std::vector<MountedPath> mounted_paths(const nlohmann::json& model) {
   std::vector<MountedPath> paths;
   const nlohmann::json::json_pointer root;
   const auto add = [&](const nlohmann::json::json_pointer& place, bool may_change) {
-    paths.push_back({place, resolved_path(text_at(model.at(place), {})), may_change});
+    paths.push_back({place, resolved_path(text_at(model.at(place), {})), may_change, false});
   };
   for (const auto& service : members_at(model, {"services"}).items()) {
     const nlohmann::json& mounts = json_list(service.value(), {"volumes"});
@@ -56,7 +63,9 @@ std::vector<MountedPath> mounted_paths(const nlohmann::json& model) {
   }
   for (const char* const kind : {"configs", "secrets"}) {
     for (const auto& mounted : members_at(model, {kind}).items()) {
-      if (json_string(mounted.value(), {"file"})) add(root / kind / mounted.key() / "file", false);
+      if (!json_string(mounted.value(), {"file"})) continue;
+      add(root / kind / mounted.key() / "file", false);
+      paths.back().is_lacking = is_missing_path(path_as_engine_has_it(paths.back().path));
     }
   }
   return paths;
@@ -133,15 +142,15 @@ bool is_bound_folder(const nlohmann::json& volume) {
 HostPaths survey_host_paths(const nlohmann::json& model) {
   std::set<std::string> all, changing;
   for (const MountedPath& mounted : mounted_paths(model)) {
+    if (mounted.is_lacking) continue;
     all.insert(mounted.path);
     if (mounted.may_change) changing.insert(mounted.path);
   }
   HostPaths paths;
   for (const std::string& path : all) {  // a folder comes before what is in it
     std::error_code error;
-    // Such a path cannot get an overlay. The first process has the files of the engine's machine.
-    if (!is_shared_with_engine(path)) {
-      if (changing.contains(path) || !has_only_files("/proc/1/root" + path)) paths.shared.push_back(path);
+    if (!is_shared_with_engine(path)) {  // it cannot get an overlay
+      if (changing.contains(path) || !has_only_files(path_as_engine_has_it(path))) paths.shared.push_back(path);
       continue;
     }
     // The overlay around a socket or a device would hide it.
@@ -154,6 +163,14 @@ HostPaths survey_host_paths(const nlohmann::json& model) {
     }
   }
   return paths;
+}
+
+std::vector<std::string> lacking_files(const nlohmann::json& model) {
+  std::vector<std::string> files;
+  for (const MountedPath& mounted : mounted_paths(model)) {
+    if (mounted.is_lacking) add_once(files, mounted.path);
+  }
+  return files;
 }
 
 nlohmann::json with_paths_below(const std::string& view, const std::vector<std::string>& overlaid,

@@ -18,6 +18,9 @@ struct HostPaths {
 // Looks at the machine's files, and changes none.
 [[nodiscard]] HostPaths survey_host_paths(const nlohmann::json& model);
 
+// Returns the files of `secrets` and `configs` that do not exist. They are in neither of the lists above.
+[[nodiscard]] std::vector<std::string> lacking_files(const nlohmann::json& model);
+
 // Returns the model with `view` before each source that is inside one of the `overlaid` paths.
 [[nodiscard]] nlohmann::json with_paths_below(const std::string& view, const std::vector<std::string>& overlaid,
                                               nlohmann::json model);

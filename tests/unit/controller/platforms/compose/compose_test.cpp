@@ -239,6 +239,25 @@ TEST_F(ComposeProject, OnlyWhatNoSandboxContainsIsAReasonToAsk) {
   EXPECT_THAT(describe_exposure(cluster), ElementsAre(HasSubstr("running")));
 }
 
+TEST_F(ComposeProject, AMissingSecretIsNamedAndMakesNoCopyReal) {
+  const test::TemporaryDirectory folder;
+  model_["secrets"]["key"]["file"] = folder.file("key");
+  const Cluster cluster = read().value();
+  EXPECT_FALSE(cluster.is_real());
+  EXPECT_THAT(cluster.warnings, testing::Contains(HasSubstr("/key for the project's `secrets`")));
+}
+
+TEST_F(ComposeProject, OnlyThePromptListsAllThatACopyShares) {
+  for (const char* const name : {"n1", "n2", "n3", "n4", "n5", "n6"}) {
+    model_["networks"][name]["external"] = true;
+    model_["services"][name] = {{"image", "tool"}, {"privileged", true}};
+  }
+  const Cluster cluster = read().value();
+  EXPECT_THAT(cluster.warnings, testing::Contains(testing::EndsWith("network n4 and 3 more")));
+  EXPECT_THAT(describe_exposure(cluster),
+              ElementsAre(testing::EndsWith("network n6 and machine through `privileged` of n1, n2, n3 and 3 more")));
+}
+
 TEST_F(ComposeProject, AllContainersOfACopyAreInItsCgroup) {
   model_["services"]["migrate"]["cgroup_parent"] = "/mine";
   Cluster cluster = read().value();

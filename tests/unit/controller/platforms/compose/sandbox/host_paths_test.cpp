@@ -68,6 +68,14 @@ TEST_F(MountedHostPaths, AMissingSourceIsTheCopysOwnEvenIfItIsOnlyRead) {
   EXPECT_THAT(sources_in_copy(), ElementsAre("/view" + path("shop/new/logs")));
 }
 
+TEST_F(MountedHostPaths, AMissingSecretIsLackingAndNotShared) {
+  mount("shop/new/logs", true);
+  model_["secrets"]["key"]["file"] = path("shop/key");
+  model_["configs"]["orders"]["file"] = path("shop/data/orders");
+  EXPECT_THAT(survey_host_paths(model_).shared, IsEmpty());
+  EXPECT_THAT(lacking_files(model_), ElementsAre(path("shop/key")));
+}
+
 TEST_F(MountedHostPaths, AVolumeThatStandsForAFolderIsOverlaidToo) {
   model_["volumes"]["data"]["driver_opts"] = {{"type", "none"}, {"o", "rw,bind"}, {"device", path("shop/data")}};
   model_["secrets"]["key"]["file"] = path("shop/data/key");
