@@ -5,6 +5,7 @@
 
 #include "agent/base/url.h"
 #include "agent/os/file.h"
+#include "agent/toml/hint.h"
 #include "agent/toml/toml_document.h"
 #include "controller/platforms/compose/cluster.h"
 #include "controller/platforms/compose/container_events.h"
@@ -139,13 +140,16 @@ class ComposePlatform final : public Platform {
     for (const Node& node : cluster.nodes) zones[node.zone].push_back(node.name);
     std::vector<std::string> lines;
     for (const auto& [zone, nodes] : zones) lines.push_back(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
+    if (const ProjectContainers containers = describe_containers(cluster, {}); !containers.not_nodes.empty())
+      lines.push_back("in no zone, because of `network_mode`: " + join_and(containers.not_nodes));
     lines.append_range(describe_lost_majorities(cluster));
     const std::vector<std::string> singles = single_containers(cluster);
     if (singles.empty() || has_managed_stores || cluster.nodes.size() == 1) return lines;
+    constexpr std::size_t kSinglesShown = 8;
     lines.push_back(
         fmt::format("without a replica: {}; if a store is managed in production, test it with `zonequake failover`, "
                     "or pass --managed NAME",
-                    fmt::join(singles, ", ")));
+                    join_and(singles, kSinglesShown)));
     if (singles.size() + zones[kNeverLostZone].size() == cluster.nodes.size())
       lines.emplace_back(
           "no container seems to have a replica that could take over; the test shows what each loss does");

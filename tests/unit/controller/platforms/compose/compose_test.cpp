@@ -12,6 +12,7 @@
 #include "controller/platforms/compose/copy.h"
 #include "controller/platforms/compose/inputs.h"
 #include "controller/platforms/compose/model_yaml.h"
+#include "controller/platforms/compose/platform.h"
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/systems/files.h"
@@ -148,6 +149,15 @@ TEST_F(ComposeProject, TheHostsNetworkIsNoNode) {
   const Cluster cluster = read().value();
   EXPECT_EQ(cluster.find_node("db-1"), nullptr);
   EXPECT_THAT(cluster.compose()->unfiltered, ElementsAre("db", "exporter"));
+}
+
+TEST_F(ComposeProject, ThePlanNamesEachServiceThatIsInNoZone) {
+  const auto choices = [&] { return platform().describe_choices(read().value(), /*has_managed_stores=*/false); };
+  EXPECT_THAT(choices(), testing::Each(testing::Not(HasSubstr("in no zone"))));
+  model_["services"]["agent"]["network_mode"] = "host";
+  model_["services"]["guest"]["network_mode"] = "container:other";
+  model_["services"]["signer"]["network_mode"] = "none";
+  EXPECT_THAT(choices(), testing::Contains("in no zone, because of `network_mode`: agent, guest and signer"));
 }
 
 TEST_F(ComposeProject, ClientsAndProbesStayInTheirNetworks) {
