@@ -33,7 +33,8 @@ constexpr auto kRoutesWithoutRequests = std::to_array<RouteKind>({{"gateway.netw
 // Asks which kinds the API has, since it forbids a list of an unknown kind like any other.
 class ServedKinds {
  public:
-  explicit ServedKinds(const Client& client) : client_(client), groups_(client.get("/apis").value_or(json())) {}
+  ServedKinds(const Client& client, std::map<std::string, std::string>& not_judged)
+      : client_(client), not_judged_(not_judged), groups_(discover("/apis", "any route other than an Ingress")) {}
 
   // Returns the path of the kind's objects in a namespace, or nothing.
   std::optional<std::string> path_of(RouteKind wanted, const std::string& name_space) {
@@ -41,7 +42,8 @@ class ServedKinds {
       if (text_at(group, {"name"}) != wanted.group) continue;
       for (const json& entry : json_list(group, {"versions"})) {
         const std::string version = text_at(entry, {"groupVersion"});
-        if (!resources_.contains(version)) resources_[version] = client_.get("/apis/" + version).value_or(json());
+        if (!resources_.contains(version))
+          resources_[version] = discover("/apis/" + version, "any route of " + version);
         for (const json& resource : json_list(resources_[version], {"resources"})) {
           const std::string name = text_at(resource, {"name"});
           if (text_at(resource, {"kind"}) == wanted.kind && !name.contains('/'))
@@ -61,7 +63,15 @@ class ServedKinds {
   }
 
  private:
+  // Without an answer, routes of these kinds may exist and get no request.
+  [[nodiscard]] json discover(const std::string& path, const std::string& subject) const {
+    const Result<json> found = client_.get(path);
+    if (!found && found.error().code != ErrorCode::kNotFound) not_judged_[subject] = found.error().message;
+    return found.value_or(json());
+  }
+
   const Client& client_;
+  std::map<std::string, std::string>& not_judged_;
   const json groups_;
   std::map<std::string, json> resources_;  // by group and version
 };
@@ -70,7 +80,7 @@ class ServedKinds {
 
 EntryObjects list_entry_objects(const Client& client, const std::string& name_space,
                                 std::map<std::string, std::string>& not_judged) {
-  ServedKinds kinds(client);
+  ServedKinds kinds(client, not_judged);
   const auto list = [&](const std::optional<std::string>& path) {
     const Result<json> items = path ? client.list(*path) : json();
     if (!items && items.error().code != ErrorCode::kNotFound)

@@ -106,6 +106,24 @@ TEST_F(KubernetesApi, HasRoutesThatGetARequestAndOthersThatAreNamed) {
   EXPECT_EQ(find_entry_points({}, shop, listed).at(0).requests.at(0).http, "http://lb.example:81/");
 }
 
+TEST_F(KubernetesApi, HasRoutesThatAreNotJudgedIfItDoesNotTellItsKinds) {
+  std::atomic<bool> has_groups = false;
+  const Server api = Server::tcp([&](int connection) {
+    const std::string head = query_test::read_head(connection);
+    if (head.contains("/ingresses")) return respond(connection, 200, "{}");
+    respond(connection, has_groups && head.starts_with("GET /apis ") ? 200 : 503,
+            R"({"groups": [{"name": "traefik.io", "versions": [{"groupVersion": "traefik.io/v1"}]}]})");
+  });
+  const auto not_judged = [&] {
+    std::map<std::string, std::string> found;
+    (void)list_entry_objects(client_of(api.url("")), "shop", found);
+    return found;
+  };
+  EXPECT_THAT(not_judged(), testing::ElementsAre(testing::Key("any route other than an Ingress")));
+  has_groups = true;
+  EXPECT_THAT(not_judged(), testing::ElementsAre(testing::Key("any route of traefik.io/v1")));
+}
+
 TEST_F(KubernetesApi, OfAutopilotIsRefusedWithoutAdviceToInstallTheChart) {
   const Listing listing{"zonequake", parse_json(R"([{"metadata": {"name": "gk3-shop-pool-1"}}])"),
                         nlohmann::json::array()};
