@@ -65,7 +65,11 @@ Result<CapturedOutput> capture_plugin(const Context& context, const std::stop_to
   const MonoTime deadline = mono_now() + plugin.timeout;
   while (mono_now() < deadline && !stop.stop_requested()) {
     const std::optional<int> exit_code = child->wait_until(mono_now() + kPluginPoll);
-    drain(output.read, text, kMostPluginOutput);
+    drain(output.read, text, kMostPluginOutput + 1);
+    if (text.size() > kMostPluginOutput) {
+      return fail(ErrorCode::kInput, "{} printed more than {} MiB; it must print only its credentials",
+                  plugin.argv.front(), kMostPluginOutput >> 20);
+    }
     if (exit_code) return CapturedOutput{*exit_code, std::move(text)};
   }
   return fail(ErrorCode::kInput, "{} did not finish in time; log in until `kubectl get nodes` works",

@@ -162,6 +162,10 @@ TEST_F(Kubeconfig, RejectsAPluginWithoutCredentials) {
   EXPECT_THAT(missing.error().message, HasSubstr("run gcloud"));
 }
 
+TEST_F(Kubeconfig, SaysThatAPluginPrintsTooMuch) {
+  EXPECT_THAT(with_plugin("exec head -c 1100000 /dev/zero").error().message, testing::HasSubstr("more than 1 MiB"));
+}
+
 // This test hangs if a call waits for the plugin or for its child.
 TEST_F(Kubeconfig, EndsAPluginThatHangs) {
   write("plugin", "#!/bin/sh\ntrap '' TERM\nsleep 1000\n");
