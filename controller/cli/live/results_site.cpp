@@ -1,5 +1,6 @@
 #include "controller/cli/live/results_site.h"
 
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <ranges>
 
@@ -58,7 +59,9 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     ZQ_TRY(site.server_, ResultsServer::connect(db));
     ZQ_TRY(site.runs_, site.server_->runs());
   } else {
-    site.files_ = {FileVersion(db), FileVersion(db + "-wal")};
+    std::error_code error;  // opening the file reports it
+    // The log lies beside the target of a symbolic link.
+    site.files_ = {FileVersion(db), FileVersion(std::filesystem::weakly_canonical(db, error).string() + "-wal")};
     ZQ_TRY(site.store_, Store::open_to_read(db));
     ZQ_TRY(site.runs_, site.store_->runs({{}, RunFilter::kAll}));
     ZQ_TRY(site.days_, game_days(*site.store_, site.runs_));

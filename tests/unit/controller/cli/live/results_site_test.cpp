@@ -2,9 +2,12 @@
 
 #include <gmock/gmock.h>
 
+#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "controller/cli/commands.h"
+#include "results/store/database.h"
+#include "results/store/migrations.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/whole_run.h"
 
@@ -71,6 +74,19 @@ TEST_F(ResultsSiteTest, WritesOnlyTheSelectedRunsAndTheirComparison) {
   std::set<std::string> names;
   for (const auto& file : std::filesystem::directory_iterator(folder)) names.insert(file.path().filename());
   EXPECT_THAT(names, testing::ElementsAre("compare.html", "index.html", "run-2.html", "run-3.html"));
+}
+
+TEST_F(ResultsSiteTest, ACopyOfOlderResultsLastsUntilTheirFileChanges) {
+  EXPECT_FALSE(site().is_current_copy()) << "results of this release need no copy";
+  const std::string old = path() + ".old", link = path() + ".link";
+  ASSERT_TRUE(open_database(old, migrations().first(1)));
+  std::filesystem::create_symlink(old, link);
+  ResultsSite copy = ResultsSite::open(link).value();
+  EXPECT_TRUE(copy.page("index.html"));
+  EXPECT_TRUE(copy.is_current_copy());
+  const Result<Store> writer = Store::open(old);
+  ASSERT_TRUE(writer);
+  EXPECT_FALSE(copy.is_current_copy());
 }
 
 TEST_F(ResultsSiteTest, NoPageHasMarkupFromTheStore) {
