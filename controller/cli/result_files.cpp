@@ -169,6 +169,7 @@ Status ResultFiles::add(const Store& store, RunId run) {
   ZQ_TRY(const RunReport report, RunReport::load(store, run));
   run_suites_[run] = {suites_.size(), junit_classes_};
   suites_.push_back(junit_suite(report, &junit_classes_));
+  run_sections_[run] = sections_.size();
   sections_.push_back(markdown_section(report));
   return {};
 }
@@ -182,8 +183,10 @@ void ResultFiles::add(const Error& error) {
 
 Status ResultFiles::add(const Survival& survival, const Store& store) {
   for (const SurvivalRun& run : survival.runs) {
-    if (run.accepted.empty() || !run_suites_.contains(run.id)) continue;
+    if (!run_suites_.contains(run.id)) continue;
     ZQ_TRY(const RunReport report, RunReport::load(store, run.id));
+    sections_[run_sections_.at(run.id)] = markdown_section(report, &survival);
+    if (run.accepted.empty()) continue;
     auto [index, classes] = run_suites_.at(run.id);
     suites_[index] = junit_suite(report, &classes);
   }

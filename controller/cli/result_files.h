@@ -55,6 +55,7 @@ class ResultFiles {
   std::map<RunId, std::pair<std::size_t, std::set<std::string>>> run_suites_;  // the index, and the classes before it
   std::string head_;
   std::vector<MarkdownSection> sections_;
+  std::map<RunId, std::size_t> run_sections_;  // the index
   std::set<std::string> junit_classes_;
   std::string so_far_;  // what write_so_far() has appended to the Markdown
 };

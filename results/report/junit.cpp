@@ -11,7 +11,6 @@
 #include "results/report/report.h"
 #include "results/report/report_model.h"
 #include "results/report/services/answer_headline.h"
-#include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -161,9 +160,9 @@ std::string junit_suite(const Error& error, std::set<std::string>* classes) {
 }
 
 std::string junit_suite(const Survival& survival) {
-  const std::string text =
-      fmt::format("{}\n{}{}", survival.headline(), table_of_faults(survival).render(kWholeLines, false),
-                  fmt::join(survival.scope().lines(), "\n"));
+  std::string text = survival.headline() + "\n";
+  for (const SurvivalTable& table : survival.tables()) text += table.heading + ":\n" + table.render(kWholeLines, false);
+  text += fmt::to_string(fmt::join(survival.scope().lines(), "\n"));
   Counts counts{.tests = 1};
   std::string cases =
       test_case("scope", "what the answer covers", "<system-out>" + escape_markup(text) + "</system-out>");

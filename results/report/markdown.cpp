@@ -84,9 +84,7 @@ std::string markdown_of_fix(const FixText& fix) {
   return fix.file.empty() ? text : text + plain(fix.file) + "\n\n";
 }
 
-}  // namespace
-
-std::string render_markdown(const RunReport& report) {
+std::string markdown_of_run(const RunReport& report, const Survival* answer) {
   constexpr std::string_view kHead = "| | expectation | measured | bound |\n|---|---|---|---|\n";
   const RunRecord& run = report.run;
   std::string text =
@@ -98,7 +96,10 @@ std::string render_markdown(const RunReport& report) {
     text += "\n\n";
   }
   for (const std::string& remark : model.remarks) text += plain(remark) + "\n\n";
-  for (const ServiceSummary& summary : model.services) text += markdown_of_service(summary);
+  // Only the answer for a single zone fault has a table for each service.
+  if (answer == nullptr || answer->spec.failover || answer->faults().size() > 1) {
+    for (const ServiceSummary& summary : model.services) text += markdown_of_service(summary);
+  }
   std::string open, why, held;
   std::size_t held_count = 0;
   for (const auto& [verdict, display] : model.expectations) {
@@ -112,7 +113,7 @@ std::string render_markdown(const RunReport& report) {
   }
   for (const std::string& sentence : model.new_in_logs) why += fmt::format("- {}\n", plain(sentence));
   if (!open.empty()) text += fmt::format("{}{}\n{}\n", kHead, open, why);
-  text += markdown_of_diagnoses(model.diagnoses);
+  if (answer == nullptr) text += markdown_of_diagnoses(model.diagnoses);
   for (const InvariantViolation& violation : merged_violations(report, model)) {
     text += fmt::format("⚠️ {} `{}`\n\n", plain(violation.full_text()), to_string(violation.code));
   }
@@ -125,6 +126,10 @@ std::string render_markdown(const RunReport& report) {
   }
   return text;
 }
+
+}  // namespace
+
+std::string render_markdown(const RunReport& report) { return markdown_of_run(report, nullptr); }
 
 std::string render_markdown(const Survival& survival) {
   const RunVerdict verdict = survival.verdict();
@@ -149,7 +154,7 @@ std::string render_markdown(const Error& error) {
   return fmt::format("### ❌ not all requested experiments ran\n\n{}\n", plain(message_with_code(error)));
 }
 
-MarkdownSection markdown_section(const RunReport& report) {
+MarkdownSection markdown_section(const RunReport& report, const Survival* answer) {
   const RunRecord& run = report.run;
   const ReportModel model = make_report_model(report);
   std::vector<std::string> notes = model.remarks;
@@ -161,7 +166,7 @@ MarkdownSection markdown_section(const RunReport& report) {
   for (const InvariantViolation& violation : merged_violations(report, model)) notes.push_back(violation.full_text());
   // The text of any other run follows the table.
   const std::string note = run.verdict == RunVerdict::kPassed ? fmt::to_string(fmt::join(notes, " · ")) : "see below";
-  return {.text = render_markdown(report),
+  return {.text = markdown_of_run(report, answer),
           .verdict = run.verdict,
           .row = fmt::format("| {} | {} | {} | {} | {} |\n", icon_of(run.verdict, run.reason), run.id, plain(run.title),
                              plain(run.cluster_name), plain(note)),

@@ -24,7 +24,8 @@ struct MarkdownSection {
   std::string row = {};                    // the run's line in the table of a series
   std::string reason = {};                 // RunRecord::reason
 };
-[[nodiscard]] MarkdownSection markdown_section(const RunReport& report);
+// Leaves out the tables and causes that the run's `answer` shows, if the document begins with that.
+[[nodiscard]] MarkdownSection markdown_section(const RunReport& report, const Survival* answer = nullptr);
 // Joins the sections. With several runs, it begins with their total and a table, and omits the text of those that
 // passed.
 [[nodiscard]] std::string markdown_document(std::span<const MarkdownSection> sections);

@@ -290,6 +290,17 @@ TEST_F(ServicesInReports, EveryFormatShowsTheFirstSuspectOfAMiss) {
   EXPECT_THAT(outputs(3), Each(testing::Not(HasSubstr("single-zone"))));
 }
 
+TEST_F(ServicesInReports, TheMarkdownOfARunRepeatsNothingOfItsAnswer) {
+  run_.connections.entries = {{"shop", "10.66.0.2", 8080, "b1"}};
+  send(shop_down(0, 60));
+  judged();
+  const Survival survival = answer_without_b(run_);
+  for (const char* const part : {"| failed requests |", "single-zone"}) {
+    EXPECT_THAT(markdown_section(run_).text, HasSubstr(part));
+    EXPECT_THAT(markdown_section(run_, &survival).text, testing::Not(HasSubstr(part)));
+  }
+}
+
 TEST_F(ServicesInReports, AMissNeedsAProvenFaultAndEnoughCpu) {
   send(shop_down(0, 60));
   Series waited{.signal = signals::kCpuWait, .labels = {}, .stale_after = std::chrono::seconds(1), .segments = {}};
@@ -423,6 +434,7 @@ TEST_F(ServicesInReports, SurvivalNeedsAPassForEveryZoneAndNamesTheFailures) {
   EXPECT_THAT(outputs,
               Each(testing::AllOf(HasSubstr("60 of 1,200"), HasSubstr("1,200 of 1,200"), HasSubstr("not run"))));
   expect_fits(outputs.front(), kSummaryLines + 1, 80);
+  EXPECT_THAT(junit_suite(survival), HasSubstr("1,200 of 1,200")) << "it has the table of each service";
 }
 
 TEST_F(ServicesInReports, SurvivalSaysWhyGoodNumbersDoNotPass) {
