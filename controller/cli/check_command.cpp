@@ -56,6 +56,7 @@ std::string details(const CheckResult& result, const Digest& digest, bool color)
 }
 
 std::string summary(const CheckReport& report) {
+  if (report.checks.empty()) return "";
   std::map<CheckStatus, unsigned> counts;
   for (const CheckResult& result : report.checks) ++counts[result.status];
   const unsigned others = counts[CheckStatus::kNotApplicable];
@@ -106,7 +107,9 @@ std::string render_dependency_map(const DependencyMap& map) {
                      dependency_list("Seen in one zone only", in_one_zone), map_coverage(map));
 }
 
-std::string topology_heading(const std::optional<Topology>& topology) {
+std::string topology_heading(const CheckReport& report) {
+  const std::optional<Topology>& topology = report.topology;
+  if (!topology && report.checks.empty()) return "the dependencies of its programs";
   if (!topology) return "it has no masters, so the DC/OS guide does not apply";
   return fmt::format("{} ({})", to_string(*topology), describe(*topology));
 }
@@ -226,7 +229,7 @@ Status print_checks(const CheckArguments& arguments, const CheckReport& report, 
     const bool lists_checks = ::isatty(STDOUT_FILENO) == 1 && !arguments.workloads_only();
     const bool color = wants_color(STDOUT_FILENO);
     const std::size_t width = terminal_width();
-    const std::string subject = arguments.workloads_only() ? arguments.scope() : topology_heading(report.topology);
+    const std::string subject = arguments.workloads_only() ? arguments.scope() : topology_heading(report);
     fmt::print("{}", fold(fmt::format("{}: {}\n", cluster.name, subject), width));
     if (const std::string table = predicted_in(report).table(width, color); !table.empty())
       fmt::print("\nPredicted from the current placement; `zonequake survive` measures it:\n{}\n", table);
