@@ -2,6 +2,8 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "agent/base/text.h"
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
@@ -96,9 +98,11 @@ std::string markdown_of_run(const RunReport& report, const Survival* answer) {
     text += "\n\n";
   }
   for (const std::string& remark : model.remarks) text += plain(remark) + "\n\n";
-  // Only the answer for a single zone fault has a table for each service.
-  if (answer == nullptr || answer->spec.failover || answer->faults().size() > 1) {
-    for (const ServiceSummary& summary : model.services) text += markdown_of_service(summary);
+  // Only the answer for a single zone fault has tables of services, and none for those that a workload stands for.
+  std::vector<SurvivalTable> shown;
+  if (answer != nullptr && !answer->spec.failover && answer->faults().size() == 1) shown = answer->tables();
+  for (const ServiceSummary& summary : model.services) {
+    if (!std::ranges::contains(shown, summary.heading, &SurvivalTable::heading)) text += markdown_of_service(summary);
   }
   std::string open, why, held;
   std::size_t held_count = 0;
