@@ -288,7 +288,10 @@ class QueryEngine::Impl {
       if (!slot.query.has_service()) {
         seen.set_body(std::move(report.body));
       } else if (!seen.ParseFromString(from_base64(report.body))) {
-        continue;
+        retire(slot);
+        slot.ended = "zonequake-load printed a report that cannot be read";
+        slot.next = mono_now();
+        return;
       }
       seen.set_query(slot.query.id());
       seen.set_at_mono_ns(to_ns(report.at));

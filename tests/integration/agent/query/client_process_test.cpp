@@ -158,6 +158,12 @@ TEST(ClientProcess, WhatIsNoReportIsNotPassedOn) {
   EXPECT_EQ(seen.error(), "zonequake-load printed an invalid report: hello");
 }
 
+TEST(ClientProcess, ADamagedReportOfAServiceIsNotSkipped) {
+  zonequake::Query query = report_of("/////w==");
+  query.mutable_service()->set_reads_back(false);
+  EXPECT_EQ(first_result(query, kShell).error(), "zonequake-load printed a report that cannot be read");
+}
+
 TEST(ClientProcess, AMissingProgramIsNamed) {
   const Observation seen = first_result(shell_query("true"), "/nowhere/zonequake-load");
   EXPECT_EQ(seen.outcome(), Observation::FAILED);
