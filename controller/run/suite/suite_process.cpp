@@ -69,7 +69,10 @@ SuiteRun SuiteProcess::finish() {
 
 std::string SuiteProcess::last_lines() const {
   std::ifstream output(*folder_ + "/output", std::ios::binary | std::ios::ate);
-  output.seekg(std::max<std::streamoff>(0, output.tellg() - kEndOfOutput));
+  const std::streamoff from = output.tellg() - kEndOfOutput;
+  output.seekg(std::max<std::streamoff>(0, from));
+  // Half of a secret would not be recognised.
+  if (from > 0) output.ignore(kEndOfOutput, '\n');
   const std::string end = to_plain_text(redact_line(std::string(std::istreambuf_iterator<char>(output), {})));
   const std::vector<std::string_view> lines = parts_between(end, "\r\n");
   std::string text;

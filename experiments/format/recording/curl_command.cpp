@@ -170,6 +170,9 @@ class CurlReader {
       ZQ_RETURN_IF_ERROR(word.starts_with('-') ? read_options(word) : apply("url", word));
     }
     if (parse_http_url(exchange_.url).host.empty()) return fail(ErrorCode::kInput, "it has no HTTP URL");
+    const std::string_view authority = zq::split(exchange_.url, '/').at(2);
+    if (const std::size_t at = authority.substr(0, authority.find('?')).rfind('@'); at != authority.npos)
+      add_default_header("authorization", "Basic " + to_base64(percent_decoded(authority.substr(0, at))));
     if (is_query_ && has_data_)
       exchange_.url += (exchange_.url.contains('?') ? "&" : "?") + std::exchange(exchange_.body, {});
     const bool posts = (has_data_ && !is_query_) || !exchange_.parts.empty();

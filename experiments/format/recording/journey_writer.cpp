@@ -27,6 +27,7 @@ namespace {
 
 using Place = Slot::Place;
 
+constexpr std::size_t kShortestRepeatedSecret = 8;
 constexpr std::size_t kMostSteps = 50;
 // Each reads all earlier responses.
 constexpr std::size_t kMostSearches = 300;
@@ -293,7 +294,9 @@ class JourneyWriter {
 
   void tie_slot(Slot& slot, std::size_t at) {
     if (slot.place == Place::kHeader && slot.name == "cookie") return tie_cookies(slot);
-    if (is_password(slot)) return make_secret(slot, slot.value);
+    // A form may repeat a password under any name. A short one, such as "admin", also means other things.
+    const bool repeats_secret = slot.value.size() >= kShortestRepeatedSecret && secrets_.contains(slot.value);
+    if (is_password(slot) || repeats_secret) return make_secret(slot, slot.value);
     if (tie_to_mark(slot) || (!new_uuid_.value.empty() && slot.replace(new_uuid_.value, new_uuid_.name))) return;
     const bool has_scheme = slot.place == Place::kHeader && slot.name.contains("auth");
     const std::string value = slot.value.substr(has_scheme ? slot.value.find(' ') + 1 : 0);

@@ -162,6 +162,13 @@ TEST_F(RecordedVisit, HidesAllOfAnAuthorizationWithSeveralParts) {
   EXPECT_EQ(service().steps.at(0).headers.at("authorization"), "OAuth {authorization}");
 }
 
+TEST_F(RecordedVisit, HidesAPasswordThatAnotherFieldRepeats) {
+  posted("/login", "user=ann&password=hunter2hunter2&again=hunter2hunter2", "{}");
+  posted("/notes", "text=Buy+milk", "{}");
+  EXPECT_EQ(service().steps.at(0).form.size(), 3U);
+  EXPECT_THAT(imported_.text, Not(HasSubstr("hunter2")));
+}
+
 TEST_F(RecordedVisit, ReadsNoRecordBackThatEachJourneyOverwrites) {
   posted("/api/save", R"({"id": 7, "text": "Buy milk"})", R"({"id": 7})");
   got("/api/notes/7", R"({"text": "Buy milk"})");
@@ -262,6 +269,12 @@ TEST(CurlCommand, HasReferencesForItsSecrets) {
   const ImportedSteps imported = import_recording("curl http://shop/ -u ann:hunter2 -b 'sid=s3cr3t'").value();
   EXPECT_THAT(imported.text, Not(testing::ContainsRegex("YW5u|s3cr3t")));
   EXPECT_EQ(imported.secrets.size(), 2U);
+}
+
+TEST(CurlCommand, LogsInWithTheUserOfItsUrl) {
+  const ImportedSteps in_url = import_recording("curl http://ann:hunter%32@shop/").value();
+  EXPECT_THAT(in_url.text, Not(HasSubstr("hunter")));
+  EXPECT_EQ(in_url.secrets, import_recording("curl http://shop/ -u ann:hunter2").value().secrets);
 }
 
 TEST(CurlCommand, IsRefusedIfItWouldDoSomethingElse) {
