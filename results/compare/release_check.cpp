@@ -44,9 +44,9 @@ bool add_service_results(const nlohmann::json& service, bool has_run_failed, Rel
 }
 
 void add_run_results(const nlohmann::json& run, ReleaseResults::Step& step) {
-  const bool has_failed = run.at("verdict") == "failed";
+  const bool has_failed = run.at("verdict") == "failed" && run.value("accepted", "").empty();
   step.has_passed = step.has_passed && run.at("verdict") == "passed";
-  step.is_decided = step.is_decided && (has_failed || run.at("verdict") == "passed");
+  step.is_decided = step.is_decided && (run.at("verdict") == "failed" || run.at("verdict") == "passed");
   auto failed = run.value("failed", std::set<std::string>());
   bool has_subject = !failed.empty();
   for (const nlohmann::json& service : run.at("services")) {

@@ -46,6 +46,14 @@ class ReleaseChecks : public testing::Test {
   }
 };
 
+TEST_F(ReleaseChecks, DoNotCountAFailureThatTheUserAccepts) {
+  nlohmann::json answer = answer_with({slow("a")});
+  answer["runs"][0]["accepted"] = "reports may pause";
+  const ReleaseResults now = ReleaseResults::of(answer).value();
+  EXPECT_EQ(ReleaseCheck::of(ReleaseResults::of(answer_with({{"a"}})).value(), now).verdict(), RunVerdict::kPassed);
+  EXPECT_THAT(ReleaseCheck::of(ReleaseResults::of(answer_with({slow("a")})).value(), now).repaired, testing::IsEmpty());
+}
+
 TEST_F(ReleaseChecks, SayWhatIsNewWhatIsRepairedAndWhatHasMoved) {
   const ReleaseCheck found =
       check({{"a"}, slow("b"), slow("c"), {"d"}}, {slow("a"), {"b"}, slow("c"), {.zone = "d", .recovery_s = 9}});
