@@ -13,7 +13,7 @@ namespace {
 // Slow work, such as polling systemd, is done only when no process action is due within this time.
 constexpr Nanos kQuiet = std::chrono::milliseconds(20);
 constexpr Nanos kTendEach = std::chrono::milliseconds(200);
-constexpr const char* kEndedFirst = "a step of a process fault was skipped: the run ended first";
+constexpr const char* kEndedFirst = "an action of a process fault was skipped: the run ended first";
 // The controller heals when the last scheduled undo is due, and its clock may be ahead by this much.
 constexpr Nanos kEarlyHeal = std::chrono::milliseconds(100);
 // If an action that reverts a fault is this late, the guardian process reverts the fault instead.

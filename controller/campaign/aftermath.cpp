@@ -23,7 +23,7 @@ std::string find_unhealed(const Findings& findings, const std::vector<ProcessRec
   for (const ProcessRecord& step : steps) {
     // What a failed hook has set in motion is unknown, even after its undo.
     if ((step.heals || (!step.by_agent && step.began_mono_ns)) && !step.error.empty())
-      return fmt::format("the step '{}' on {} failed: {}", step.step, step.node, step.error);
+      return fmt::format("the action '{}' on {} failed: {}", step.step, step.node, step.error);
   }
   // A failed step may be a restart or the undo of a hook. A failed store may have lost any of the other findings.
   return text_of_first(findings, {FindingCode::kHealFailed, FindingCode::kNotRestored, FindingCode::kStepFailed,

@@ -33,7 +33,7 @@ class RowResults {
 
   [[nodiscard]] Table::Cell counts() const {
     std::vector<std::string> parts;
-    for (const auto& [count, word] : {std::pair{failed_, "failed"}, std::pair{undecided_, "undecided"},
+    for (const auto& [count, word] : {std::pair{failed_, "failed"}, std::pair{undecided_, "inconclusive"},
                                       std::pair{deviated_, "deviated"}, std::pair{passed_, "passed"}}) {
       if (count > 0) parts.push_back(fmt::format("{} {}", count, word));
     }

@@ -62,7 +62,7 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       "2026-12-01..2026-12-07    by start date (UTC)\n\n"
       "A and B can also be two pages or JSON files of `survive` or `failover`, from one run of each version. The "
       "result is what fails newly, what was repaired, and how the times moved.\n\n"
-      "Only runs of an identical experiment file, or of the same step of `survive` or `failover`, are compared. Runs "
+      "Only runs of an identical experiment file, or of the same test of `survive` or `failover`, are compared. Runs "
       "that were invalid, aborted, interrupted or "
       "short of CPU are counted but excluded. With 10 runs in each group, a 33 % slowdown is detected if "
       "variance is low. Interleave the runs, as `zonequake run --variant` does; otherwise drift over time cannot be "

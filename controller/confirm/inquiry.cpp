@@ -187,7 +187,8 @@ RepeatResult Inquiry::read(const RecordedRun& repeat, const SuspectSet& spared) 
   }
   if (result.failed) return result;
   if (judged.outcome != ObjectiveOutcome::kMet) {
-    result.doubt = "the service's result is undecided: " + explain_stage(now.service, judged, repeat.failed_requests);
+    result.doubt =
+        "the service's result is inconclusive: " + explain_stage(now.service, judged, repeat.failed_requests);
   } else if (!spared.empty() && *judged.recovered_after > kClearRecovery * now.service.objective.recover_within) {
     result.doubt = "the service recovered only just in time, as it might have without sparing";
   } else if (!spared.empty()) {

@@ -97,7 +97,7 @@ std::string describe_limit(const Capacity& capacity) {
   return fmt::format("{} at {:g}",
                      limit == Capacity::Limit::kObjective ? "the objective was missed"
                      : limit == Capacity::Limit::kCpu     ? "this machine's CPU was the limit"
-                                                          : "the runs were undecided",
+                                                          : "the runs were inconclusive",
                      capacity.excess()->value);
 }
 

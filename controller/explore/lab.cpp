@@ -126,7 +126,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   const bool needs_all_checks = record.key.purpose != Purpose::kRung && !is_follow_up_control;
   if (needs_all_checks && report.run.verdict == RunVerdict::kInconclusive && record.violations.empty() &&
       record.unusable.empty())
-    record.unusable = "a check was undecided: " + report.run.reason;
+    record.unusable = "a check was inconclusive: " + report.run.reason;
   return record;
 }
 

@@ -163,7 +163,7 @@ std::string Ladder::text(std::size_t width, bool color) const {
                                          : Style::kBad,
                                color),
                         point.served, point.served + point.failed);
-    if (point.undecided > 0) text += fmt::format(", {} undecided", point.undecided);
+    if (point.undecided > 0) text += fmt::format(", {} inconclusive", point.undecided);
     for (const auto& [label, value] : dimension.guide) {
       if (value == point.value) text += "   DC/OS guide: " + label;
     }

@@ -21,7 +21,7 @@ std::vector<std::string> gaps_of(const Summary& summary) {
         fmt::join(summary.unhealthy, ", ")));
   }
   if (const std::size_t steps = summary.subject.zone_steps.size(); summary.zone_steps.size() < steps) {
-    gaps.push_back(fmt::format("{} of the {} steps of `survive --fault all` were not tried",
+    gaps.push_back(fmt::format("{} of the {} tests of `survive --fault all` were not tried",
                                steps - summary.zone_steps.size(), steps));
   }
   if (const auto untried = std::ranges::count(summary.cells, 0U, &CoverageCell::trials); untried > 0)
@@ -205,7 +205,7 @@ std::string Summary::text(const std::string& folder, std::size_t width, bool col
   }
   const std::string tables =
       coverage_map(*this, /*on_nodes=*/false, color) + coverage_map(*this, /*on_nodes=*/true, color);
-  if (!tables.empty()) text += "\nTrials of the search, by their last step (! finding, - not tried)" + tables;
+  if (!tables.empty()) text += "\nTrials of the search, by their last fault (! finding, - not tried)" + tables;
   text += "\nNot covered\n";
   for (const std::string& gap : not_covered) text += hanging("  - ", gap + ".", width);
   return text;

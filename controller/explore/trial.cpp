@@ -302,7 +302,7 @@ Result<Trial> steps_of_trial(std::string_view name) {
     for (const std::string_view text : split(together, '~')) {
       const std::vector<std::string_view> words = split(text, '/');
       if (words.size() != 3 || trial.size() == kMostSteps)
-        return invalid_trial(name, "expected 'none', or up to three steps SHAPE/KIND/LENGTH joined by '+' or '~'");
+        return invalid_trial(name, "expected 'none', or up to three faults SHAPE/KIND/LENGTH joined by '+' or '~'");
       if (words[2] != Step::kAsInSurvive && std::ranges::count(kKinds, words[1], &StepKind::name) == 0)
         return invalid_trial(name, fmt::format("the kinds are {}", fmt::join(names_of(kKinds), ", ")));
       trial.push_back({std::string(words[0]), std::string(words[1]), std::string(words[2]), trial.size() > first});
@@ -315,7 +315,7 @@ Result<Trial> parse_trial(const Subject& subject, std::string_view name) {
   ZQ_TRY(Trial trial, steps_of_trial(name));
   if (find_zone_step(subject, trial) != nullptr) return trial;
   for (const Step& step : trial) {
-    if (step.length == Step::kAsInSurvive) return invalid_trial(name, "`survive --fault all` has no such step here");
+    if (step.length == Step::kAsInSurvive) return invalid_trial(name, "`survive --fault all` has no such test here");
     const std::optional<Shape> shape = find_shape(subject, step.shape);
     if (!shape)
       return invalid_trial(

@@ -398,7 +398,7 @@ FaultInForce schedule_fault(const RunContext& run, const Preparation& preparatio
   });
   run.records.put_nodes(std::move(nodes));
   const auto put = [&run](const ProcessRecord& record) {
-    run.recorder.put("a process step", &Store::put_process, record);
+    run.recorder.put("a process action", &Store::put_process, record);
     const std::string end = record.error.empty() ? "done" : record.error;
     // The controller runs these hooks and testbed actions itself, so they appear in no agent's audit log.
     run.fleet.note(record.step + " on " + record.node, record.done_mono_ns ? end : "due");

@@ -141,7 +141,7 @@ std::vector<ProcessRecord> take_process_steps(const RunContext& run, const Watch
       continue;
     }
     const auto records = process_records(name, *replies[i], Nanos{run.records.nodes()[i].clock_offset_ns});
-    for (const ProcessRecord& record : records) run.recorder.put("a process step", &Store::put_process, record);
+    for (const ProcessRecord& record : records) run.recorder.put("a process action", &Store::put_process, record);
     if (completed) run.log.merge(assess_steps(records));
     report_stopped(not_back_yet(records));
     all.insert(all.end(), records.begin(), records.end());

@@ -70,9 +70,9 @@ ZQ_FINDING(kQueueNotInForce, "queue-not-in-force", kUnproven, kPackets,
 // Process faults and hooks.
 ZQ_FINDING(kStepFailed, "step-failed", kInvalid, kProcesses,
   "A kill, stop, pause, restart or hook failed, or did not run to its end.",
-  "Check the unit, cgroup or command in the cluster file. `zonequake show --all` lists each step's error.")
+  "Check the unit, cgroup or command in the cluster file. `zonequake show --all` lists each action's error.")
 ZQ_FINDING(kStepNotConfirmed, "step-not-confirmed", kInvalid, kProcesses,
-  "An agent did not confirm that it began a process step within 0.5 s of its planned time.",
+  "An agent did not confirm that it began a process action within 0.5 s of its planned time.",
   "Check the load on that node and that its services run, and read its agent's log.")
 ZQ_FINDING(kTargetStillAnswers, "target-still-answers", kInvalid, kProcesses,
   "A system answered its queries on a node while it should have been killed, stopped or paused there. The unit may be only a client, as with `ExecStart=docker run`.",
@@ -165,7 +165,7 @@ ZQ_FINDING(kExperimentUnfit, "experiment-unfit", kInvalid, kRun,
   "The experiment does not apply to the live cluster: it cannot be planned for it, or its premise is false. No fault was injected.",
   "Correct what the message names. `zonequake canary deploy` moves canaries back into an empty zone.")
 ZQ_FINDING(kRunError, "run-error", kInvalid, kFaults,
-  "A step of the run failed, such as reaching the agents, querying a system or installing a node's packet filter.",
+  "A stage of the run failed, such as reaching the agents, querying a system or installing a node's packet filter.",
   "See the finding's message. `zonequake agents doctor` checks the agents and their nodes.")
 ZQ_FINDING(kUnknownFinding, "unknown-finding", kUnproven, kFaults,
   "Another version of zonequake recorded a finding for which this version has no code.",

@@ -189,7 +189,7 @@ std::string render_processes(const RunReport& report) {
     if (!process.output.empty()) result += ": " + process.output;
     table.add({{"Planned", report.instant(process.planned_mono_ns)},
                {"Node", process.node},
-               {"Step", process.step},
+               {"Action", process.step},
                {"Target", process.target},
                {"By", process.by_agent ? "agent" : "controller"},
                {"Began", report.instant_or_never(process.began_mono_ns)},
@@ -197,7 +197,7 @@ std::string render_processes(const RunReport& report) {
                {"Processes", process.by_agent ? std::to_string(process.processes) : "", Style::kPlain, Align::kRight},
                {"Result", result, process.error.empty() && process.done_mono_ns ? Style::kPlain : Style::kBad}});
   }
-  return report.heading("Process steps") + table.render(report.width, report.color);
+  return report.heading("Process actions") + table.render(report.width, report.color);
 }
 
 std::string render_capabilities(const RunReport& report) {

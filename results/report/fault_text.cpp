@@ -235,7 +235,7 @@ std::string describe_steps(const RunReport& report) {
   for (const auto& [step, nodes] : steps) {
     parts.push_back(fmt::format("{} on {}", step, plural(nodes.size(), "node")));
   }
-  if (failed > 0) parts.push_back(fmt::format("{} not done", plural(failed, "step")));
+  if (failed > 0) parts.push_back(fmt::format("{} not done", plural(failed, "action")));
   return fmt::format("Processes: {}.", fmt::join(parts, ", "));
 }
 

@@ -238,7 +238,7 @@ std::span<const SectionInfo> sections() {
   static constexpr std::array kSections = {
       SectionInfo{Section::kTimeline, "timeline", "phases, what the cluster did, and events"},
       SectionInfo{Section::kExpectations, "expectations", "each expectation with its evidence"},
-      SectionInfo{Section::kFaults, "faults", "packet counters, measurements and process steps"},
+      SectionInfo{Section::kFaults, "faults", "packet counters, measurements and process actions"},
       SectionInfo{Section::kPaths, "paths", "probe results between the zones for each stage"},
       SectionInfo{Section::kNodes, "nodes", "node capabilities and network configuration changes"},
       SectionInfo{Section::kSetup, "setup", "files, programs, parameters, bounds and labels"}};

@@ -232,7 +232,7 @@ void describe_amounts(const RunReport& report, const Check& verdict, VerdictDisp
 // Formats the result of a service, whose times count from the start of its stage.
 void describe_service_result(const Check& verdict, VerdictDisplay& display) {
   if (!verdict.measured || !verdict.bound) {
-    display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "missed its objective";
+    display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "inconclusive" : "missed its objective";
   } else if (*verdict.measured == 0) {
     display.measured = "no outage";
   } else {
@@ -259,7 +259,7 @@ VerdictDisplay describe_verdict(const RunReport& report, const Check& verdict) {
     display.measured = found(verdict);
   } else if (verdict.kind == CheckKind::kInvariant || verdict.question == Question::kWrites ||
              verdict.question == Question::kRestarted || verdict.question == Question::kWhole) {
-    display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
+    display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "inconclusive" : "violated";
   } else if (verdict.is_objective()) {
     describe_service_result(verdict, display);
   } else if (verdict.unit == "s") {

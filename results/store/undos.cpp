@@ -17,7 +17,7 @@ Result<std::vector<std::string>> undos_due(const Store& store, RunId run) {
     });
     if (undone) continue;
     due.push_back(
-        fmt::format("the run did not undo its step '{}' on {}; `zonequake halt` or the next run does that with: {}",
+        fmt::format("the run did not undo its action '{}' on {}; `zonequake halt` or the next run does that with: {}",
                     step.step, step.node, step.undo));
   }
   return due;

@@ -104,7 +104,8 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       "Each trial is a recorded run. The search confirms what it finds against trials without a fault, and shrinks it. "
       "The same command resumes after an interruption. On a real cluster it stops at the first damage. See `zonequake "
       "help explore`.\n"
-      "Exit code: 0 no finding, or only documented ones; 1 a proven or confirmed finding; 2 undecided; 3 stopped; 64 "
+      "Exit code: 0 no finding, or only documented ones; 1 a proven or confirmed finding; 2 inconclusive; 3 stopped; "
+      "64 "
       "bad input.\n\n"
       "Example:\nsudo zonequake explore -c cluster.toml --testbed --for 10m");
   command->add_option("--for", arguments->time, "How long to run. Up to a third is used to confirm and shrink findings")

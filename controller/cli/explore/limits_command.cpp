@@ -142,7 +142,7 @@ void add_limits_command(CLI::App& parent, int& exit_code) {
       "between the zones or regions, from mild to severe, and bisects each change. Each "
       "measurement is a recorded run with the label limits=NAME, so `zonequake compare limits=A limits=B` compares two "
       "clusters. See `zonequake help explore`.\n"
-      "Exit code: 0 measured; 1 a run violated safety; 2 undecided; 3 stopped; 64 bad input.\n\n"
+      "Exit code: 0 measured; 1 a run violated safety; 2 inconclusive; 3 stopped; 64 bad input.\n\n"
       "Examples:\nzonequake explore limits -c staging.toml --max-rate 500\n"
       "sudo zonequake explore limits latency -c cluster.toml --testbed");
   std::vector<std::string> names = names_of(explore::dimensions());

@@ -132,7 +132,7 @@ Status SearchSession::load_recorded() {
 void SearchSession::print_progress(const explore::TrialRecord& record) const {
   std::vector<std::string> results;
   if (record.key.purpose == explore::Purpose::kRung && record.unusable.empty())
-    results.emplace_back(!record.met ? "undecided" : *record.met ? "served" : "not served");
+    results.emplace_back(!record.met ? "inconclusive" : *record.met ? "served" : "not served");
   for (const auto& [symptom, violation] : record.violations) {
     if (record.key.purpose == explore::Purpose::kRung && violation.code == Invariant::kServiceOutage) continue;
     add_once(results, "! " + explore::name_of_symptom(symptom) + (violation.documented.empty() ? "" : " (documented)"));

@@ -189,7 +189,7 @@ Result<nlohmann::json> ResultsSite::run_page(const RunRecord& run) {
   ZQ_TRY(nlohmann::json document, report_document(*store, run.id, log_detail_));
   for (const auto& [name, steps] : answers_) {
     if (std::ranges::count(steps, run.id, &RunRecord::id) > 0)
-      document["part_of"] = {{"page", name}, {"title", "All steps of survive"}};
+      document["part_of"] = {{"page", name}, {"title", "All runs of survive"}};
   }
   if (const GameDayRecord* day = day_of(run.id))
     document["part_of"] = {{"page", page_name(*day)}, {"title", "Game day: " + day->title}};

@@ -54,7 +54,7 @@ void add_failover_command(CLI::App& app, int& exit_code) {
   shared.spec.faults = {SurviveSpec::kAll};
   CLI::App* command = app.add_subcommand("failover", "Test whether an application recovers when its stores fail over");
   command->footer(
-      "Exit code: 0 it recovers, 1 it does not, 2 undecided, 3 stopped, 64 refused.\n"
+      "Exit code: 0 it recovers, 1 it does not, 2 inconclusive, 3 stopped, 64 refused.\n"
       "It copies a Compose project; see `zonequake help failover`. Examples:\n"
       "sudo zonequake failover http://web:3000/orders\n"
       "sudo zonequake failover --like aurora --away usual steps.toml\n"

@@ -271,7 +271,7 @@ class SurviveCommand {
         sides_.front().target->is_disposable() && !arguments_.testbed.keep) {
       lost_entries_ = answer.entries_to_lose();
       print_now(out_,
-                fmt::format("\nRepeating all steps with a zone for {}, which is no balancer; --exclude spares it.\n",
+                fmt::format("\nRepeating all runs with a zone for {}, which is no balancer; --exclude spares it.\n",
                             fmt::join(lost_entries_, ", ")));
       return kExitUndecided;
     }
@@ -372,7 +372,7 @@ void SurviveArguments::add_result_options(CLI::App& command) {
   files.add_options(command);
   listen.add_options(command);
   command.option_defaults()->group("Repeating and comparing");
-  command.add_option("--repeat", repeat, "Run each step this many times")
+  command.add_option("--repeat", repeat, "Run each test this many times")
       ->check(CLI::Range(1U, 100U))
       ->capture_default_str();
 }
@@ -401,7 +401,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<SurviveArguments>();
   CLI::App* command = app.add_subcommand("survive", "Test whether a service survives the loss of each zone");
   command->footer(
-      "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 refused.\n"
+      "Exit code: 0 it survives, 1 it does not, 2 inconclusive, 3 stopped, 64 refused.\n"
       "The rules are in `zonequake help survive`. Examples:\n"
       "zonequake survive --namespace shop http://front/checkout\n"
       "sudo zonequake survive --compose compose.yaml http://proxy:8080/");
@@ -425,7 +425,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
                     "Wait until the lost pods or instances are replaced; this evicts all of the zone");
   command->add_flag("--probes-only", arguments->spec.accepts_probes,
                     "Let a namespace or a group pass on readiness probes alone, without a real request");
-  command->add_option("--save", arguments->save, "Write each step as an experiment file, and run nothing")
+  command->add_option("--save", arguments->save, "Write each test as an experiment file, and run nothing")
       ->option_text("DIR");
   arguments->project.add_options(*command);
   const auto add_managed = [&spec = arguments->spec](const std::vector<std::string>& values) {

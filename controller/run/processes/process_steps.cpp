@@ -273,7 +273,7 @@ void ProcessSteps::replace(std::vector<ControllerStep> steps) {
     }
     if (same == states_.end()) {  // a bug: replanning must not change past steps
       problems_.push_back(
-          fmt::format("the step '{}' on {} was dropped from the run's plan after it had begun; check its effect and "
+          fmt::format("the action '{}' on {} was dropped from the run's plan after it had begun; check its effect and "
                       "undo it manually: {}",
                       known.record.step, known.record.node, known.record.target));
       continue;

@@ -141,7 +141,7 @@ std::string headline_of_faults(const SurviveAnswer& answer) {
   if (!failed.empty()) {
     return fmt::format("{} {} of {} {} faults{}{} not {}{}", who_has_failed(answer), tried.size() - open.size(),
                        tried.size(), level, where, open.size() < tried.size() ? ", but" : ":", join_or(failed),
-                       undecided > 0 ? fmt::format("; {} undecided", undecided) : "");
+                       undecided > 0 ? fmt::format("; {} inconclusive", undecided) : "");
   }
   if (answer.verdict() != RunVerdict::kPassed)
     return fmt::format("cannot tell whether {} {}{}", who, join_or(open.empty() ? tried : open), where);
@@ -221,7 +221,7 @@ std::vector<std::string> describe_doubts(const SurviveAnswer& answer) {
         texts.emplace_back(
             answer.spec.failover
                 ? "The requests did not need the store. Send some that do"
-                : "No step lost a program that the requests use, or a replica of one. Send requests that need more of "
+                : "No run lost a program that the requests use, or a replica of one. Send requests that need more of "
                   "the service, or lose the zones in which it runs");
         break;
       case AnswerDoubt::kOnlyProbes:

@@ -84,7 +84,8 @@ std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const R
   if (summary.standing == AppSummary::Standing::kUndecided && pods.outcome == AppOutcome::kClosed) return "closed";
   if (summary.standing == AppSummary::Standing::kUndecided && pods.outcome == AppOutcome::kNoMajority)
     return "no majority";
-  if (summary.standing == AppSummary::Standing::kUndecided) return had_outage ? "undecided, " + time : "undecided";
+  if (summary.standing == AppSummary::Standing::kUndecided)
+    return had_outage ? "inconclusive, " + time : "inconclusive";
   if (pods.outcome == AppOutcome::kDown) return "DOWN " + time;
   if (requests.has_missed) return had_outage ? "FAILING " + time : "FAILING";
   if (pods.outcome == AppOutcome::kRestarted) return "RESTARTING";
@@ -184,7 +185,7 @@ std::map<AppDuty, DutyStage> AppSummary::duties() const {
 
 std::pair<std::string, Style> AppSummary::cell_of(const AppDuty& duty) const {
   const std::map<AppDuty, DutyStage> all = duties();
-  if (!all.contains(duty) || standing == Standing::kUndecided) return {"undecided", Style::kWarning};
+  if (!all.contains(duty) || standing == Standing::kUndecided) return {"inconclusive", Style::kWarning};
   const DutyStage& seen = all.at(duty);
   if (seen.is_down) return {"DOWN " + outage_seconds(seen.outage), Style::kBad};
   if (seen.is_vacated) return {"empty", Style::kWarning};

@@ -132,7 +132,7 @@ SurvivalTable table_of_faults(const Survival& survival) {
     if (!run.why_not.empty()) left_out[name_of_row(run)].push_back(&run);
     if (headings.empty() && run.services.size() == 1) headings.push_back(run.services.front().heading);
   }
-  SurvivalTable table{headings.empty() ? "The worst result of each step" : headings.front()};
+  SurvivalTable table{headings.empty() ? "The worst result of each test" : headings.front()};
   for (const std::string& name : names) {
     std::vector<Table::Cell>& row = table.rows.emplace_back();
     row.emplace_back("fault", name);

@@ -52,7 +52,7 @@ std::vector<std::string> describe_fix_changes(const std::vector<FixChange>& chan
 }
 
 SurvivalTable table_of_fix(const Survival& before, const Survival& after) {
-  SurvivalTable table{before.spec.failover ? "The time until requests work again" : "The result of each step"};
+  SurvivalTable table{before.spec.failover ? "The time until requests work again" : "The result of each test"};
   const auto cell_of = [&](const SurvivalRun& run, const char* title) {
     Table::Cell cell = before.spec.failover ? cell_of_failover(run) : cell_of_run(run);
     cell.title = title;
@@ -99,7 +99,7 @@ const char* word_of_fix(FixOutcome outcome) {
     case FixOutcome::kUndecided:
       break;
   }
-  return "UNDECIDED";
+  return "INCONCLUSIVE";
 }
 
 }  // namespace

@@ -156,7 +156,7 @@ std::string why_survivors_are_unchecked(const RecordedRun& recorded, const Servi
   };
   if (std::ranges::none_of(recorded.service_writes, must_be_read)) return "";
   if (!recorded.plan.expects_outage && loses_other_nodes_later(recorded.plan))
-    return "only the survivors of the first fault were asked for the earlier writes; lose each zone in a step of its "
+    return "only the survivors of the first fault were asked for the earlier writes; lose each zone in a run of its "
            "own";
   if (result.writes.were_in_reach) return "";
   const auto is_served_without_zone = [](const StageResult& judged) {

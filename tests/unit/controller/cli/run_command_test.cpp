@@ -97,7 +97,7 @@ TEST_F(RunWithoutAgents, GivesTheSeedToTheCatalogueAndResumesOnlyWithIt) {
 }
 
 TEST_F(RunWithoutAgents, EndsWithTheCaveatsOfTheGuide) {
-  EXPECT_THAT(run_catalogue({}).out, testing::ContainsRegex("Apart +1 undecided"));
+  EXPECT_THAT(run_catalogue({}).out, testing::ContainsRegex("Apart +1 inconclusive"));
 }
 
 TEST_F(RunWithoutAgents, IsNotRepeatedFromResultsThatOthersCanWrite) {
@@ -151,9 +151,10 @@ TEST_F(SeriesTable, CountsOnlyAPlainPassAsPassedForACaveat) {
   ASSERT_TRUE(series.run(*this));
   const std::vector<OverviewRow> rows{{"Split", {"T2-C6"}, "one leads", {"other/elected", "first/elected"}},
                                       {"Far", {"T3-C7"}, "", {}}};
-  EXPECT_THAT(overview_table(rows, series, store()).value().render(kWholeLines, false),
-              AllOf(testing::ContainsRegex("Split +1 failed, 1 undecided, 1 deviated, 1 passed +1.5 s until one leads"),
-                    testing::ContainsRegex("Far +not run")));
+  EXPECT_THAT(
+      overview_table(rows, series, store()).value().render(kWholeLines, false),
+      AllOf(testing::ContainsRegex("Split +1 failed, 1 inconclusive, 1 deviated, 1 passed +1.5 s until one leads"),
+            testing::ContainsRegex("Far +not run")));
 }
 
 TEST_F(SeriesTable, SaysThatAnExperimentOfACaveatHasNotRun) {

@@ -486,7 +486,7 @@ TEST(ExploreServices, BeginsWithEachZoneFaultOnceAndAlternatesTheKinds) {
   EXPECT_EQ(finding.certainty, Certainty::kConfirmed);
   const Summary summary = summarise(lab.subject, lab.all);
   EXPECT_THAT(summary.reproducer_file(finding), HasSubstr("15%"));
-  EXPECT_THAT(summary.not_covered, testing::Contains(testing::StartsWith("31 of the 33 steps")));
+  EXPECT_THAT(summary.not_covered, testing::Contains(testing::StartsWith("31 of the 33 tests")));
 }
 
 TEST(ExploreServices, FindsALimit) {

@@ -83,7 +83,7 @@ TEST(FailoverAnswer, CallsAFixProvenOnlyIfAFileCanHaveItAndAllStepsHavePassed) {
   survival.fixes[0].verdict = RunVerdict::kFailed;
   EXPECT_THAT(text(), testing::StartsWith("NOT ENOUGH"));
   survival.fixes[0] = {.ended = "web-1 has exited with code 1"};
-  EXPECT_THAT(text(), testing::StartsWith("UNDECIDED  with this change, no fault was tried: web-1 has exited"));
+  EXPECT_THAT(text(), testing::StartsWith("INCONCLUSIVE  with this change, no fault was tried: web-1 has exited"));
 }
 
 TEST(FailoverAnswer, OfSurviveSaysThatAManagedStoresFailoverWasImitated) {

@@ -209,7 +209,7 @@ TEST_F(SummaryTest, ProofOfOtherFaults) {
   run.processes = {{.node = "b1", .step = "kill", .target = "a.service", .done_mono_ns = 1},
                    {.node = "a1", .step = "kill", .target = "a.service", .done_mono_ns = 1},
                    {.node = "a1", .step = "start", .target = "a.service", .error = "no such unit", .heals = true}};
-  EXPECT_THAT(fault_summary_of(run), StartsWith("Processes: kill on 2 nodes, 1 step not done."));
+  EXPECT_THAT(fault_summary_of(run), StartsWith("Processes: kill on 2 nodes, 1 action not done."));
   run.processes.clear();
   EXPECT_THAT(fault_summary_of(run), StartsWith("No packets or processes were affected."));
 }

@@ -671,7 +671,7 @@ TEST_F(WorkloadsInReports, ReadyPodsWhoseProbesStillFailShowNothing) {
   run_.instances.events = {{0, InstanceTrouble::kReadiness, kFault, kFault + 20 * kSecond, 2}};
   EXPECT_EQ(cells().front(), "passed");
   run_.instances.events[0].last_mono_ns = kFault + 50 * kSecond;
-  EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "undecided"));
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "inconclusive"));
 }
 
 TEST_F(WorkloadsInReports, ALostCanaryFailsByItsPodsAlthoughItsServiceServes) {
@@ -689,9 +689,9 @@ TEST_F(WorkloadsInReports, WhatWasNotShownHasNotSurvived) {
   EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "broken before"));
   place_cart("a1");
   run_.plan.faults[0].lost.insert("api");
-  EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "undecided"));
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "inconclusive"));
   run_.evidence.clear();
-  EXPECT_THAT(cells(), ElementsAre("inconclusive", "undecided", "undecided"));
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "inconclusive", "inconclusive"));
 }
 
 }  // namespace
