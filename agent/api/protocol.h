@@ -1,4 +1,7 @@
 // Constants that the controller and the agent must share in addition to the messages of agent.proto.
+//
+// This folder has the gRPC service, its codecs and TLS identities, and other code that both the agent and the
+// controller need, such as the grouping of log lines into patterns.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,7 @@
 // The project's only error type. Functions that can fail return Result<T>, or Status if they have no value. Exceptions
 // of third-party libraries are converted at the call site and never leave a module.
+//
+// This folder has the value types that all programs share: errors, times, addresses, URLs, impairments and schedules.
 #pragma once
 
 #include <fmt/format.h>

@@ -1,5 +1,7 @@
 // Samples a node's connections during a run, and keeps the samples until the controller fetches them after its end.
 // Sampling therefore costs the controller nothing during a fault, and continues on a disconnected node.
+//
+// This folder samples the connections between programs: sockets, their owners, NAT and dropped flows.
 #pragma once
 
 #include <condition_variable>

@@ -1,5 +1,7 @@
 // Evaluates jq expressions. libjq has no limits and aborts on some inputs, so it runs in a child process that has no
 // environment, no privileges and no way to open a file.
+//
+// This folder provides jq to the controller and to zonequake-load.
 #pragma once
 
 #include <nlohmann/json.hpp>

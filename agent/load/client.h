@@ -1,5 +1,7 @@
 // The clients that system files describe: a program that speaks JSON lines, or templates of HTTP requests.
 // docs/systems.md specifies both.
+//
+// This folder is zonequake-load, the unprivileged program that runs all test clients and the canary.
 #pragma once
 
 #include "agent/load/write_target.h"

@@ -1,4 +1,6 @@
 // Follows logs during a run. A line gets the time at which it is read, so no format of timestamps is needed.
+//
+// This folder tails log files and systemd journals.
 #pragma once
 
 #include <memory>

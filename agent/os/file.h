@@ -1,4 +1,7 @@
 // Reads files that can vanish at any moment, as under /proc, and writes files atomically.
+//
+// This folder wraps the operating system: files, sockets, clocks, cgroups, /proc, child processes and the disks of
+// testbeds.
 #pragma once
 
 #include <optional>

@@ -10,6 +10,8 @@
 //
 // While a fault selects packets only by size, agents also get probes that are just large enough to match it. These
 // count only in `sent_in_window` and `received_in_window`.
+//
+// This folder measures the network paths between nodes, with path probes and throughput measurements.
 #pragma once
 
 #include <cstdint>

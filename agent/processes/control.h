@@ -3,6 +3,9 @@
 // cannot do so, a guardian process does it from a journal on disk, and the agent takes no further process actions.
 //
 // Thread-safe. A dedicated real-time thread performs the actions.
+//
+// This folder schedules the faults on processes and disks, and records them in a journal. It also has the guardian,
+// which undoes them if the agent dies.
 #pragma once
 
 #include <condition_variable>

@@ -1,5 +1,7 @@
 // Runs the queries of a QuerySet on one background thread and passes each result to a sink. An agent has one engine for
 // each controller that observes its node. All clients run in zonequake-load, as child processes.
+//
+// This folder has the generic queries: HTTP, TCP, commands and event streams. It also starts zonequake-load.
 #pragma once
 
 #include <functional>

@@ -7,6 +7,8 @@
 //   for (TomlTable& phase : root.tables("phase")) { ...; phase.finish(); }
 //   root.finish();
 //   ZQ_RETURN_IF_ERROR(report.status());
+//
+// This folder has the TOML reader, whose errors have positions, and the TOML writer.
 #pragma once
 
 #include <fmt/format.h>

@@ -1,6 +1,8 @@
 // A refusal is the error that says why a valid experiment does not run on a cluster. Callers and tests look at its
 // code, never at its text. The codes are listed in refusal_codes.inc. Include this header only in source files, so that
 // a new code recompiles little.
+//
+// This folder and its subfolders have the parsers of cluster, experiment and game day files, and of expressions.
 #pragma once
 
 #include <span>

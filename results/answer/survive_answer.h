@@ -1,5 +1,7 @@
 // The answer of `zonequake survive`: what was asked, and the result of each step. Its verdict is decided here, and it
 // is stored with its runs. Reports only put it into words.
+//
+// This folder has that overall result, and its table in the results database.
 #pragma once
 
 #include <optional>

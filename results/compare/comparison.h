@@ -1,6 +1,8 @@
 // Finds the statistically significant differences between sides (groups of runs). It caps times at a common limit,
 // applies exact rank-sum tests, ignores differences that are too small to matter, and controls the false discovery rate
 // over all comparisons of the report.
+//
+// This folder compares runs and their failures for `zonequake compare` and `run --variant`, and has the release check.
 #pragma once
 
 #include <cstddef>

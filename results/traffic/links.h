@@ -1,4 +1,7 @@
 // Joins the samples of all nodes into links between programs. The diagnosis and the dependency map both build on them.
+//
+// This folder works out what the sampled connections show: links between programs, the paths of requests, risks and
+// lasting damage.
 #pragma once
 
 #include <compare>

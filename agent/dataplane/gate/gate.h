@@ -7,6 +7,9 @@
 // lease expires; the next agent process removes it with clean_leftovers().
 // Ownership: a Gate owns the kernel objects that it created. detach() and the destructor remove them.
 // Threading: use it from one thread at a time, except renew_lease() and lease(), which may run on another.
+//
+// This folder loads and controls the gate. The other folders of agent/dataplane have its BPF program, the code that
+// delays, rate-limits and rejects packets, and the netlink calls.
 #pragma once
 
 #include <cstdint>

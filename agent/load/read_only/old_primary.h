@@ -1,4 +1,6 @@
 // The old primary of an imitated failover: a relay to the real server, whose sessions are read-only.
+//
+// This folder is the proxy that makes a database's sessions read-only, to imitate an old primary after a failover.
 #pragma once
 
 #include <string>

@@ -1,4 +1,7 @@
 // What the clients of Redis share: connections with a deadline, the login, and the commands for one key.
+//
+// This folder has the test clients for Redis: for Redis behind Sentinel, and for a single server or a Redis Cluster at
+// a URL.
 #pragma once
 
 #include <hiredis/hiredis.h>

@@ -1,4 +1,6 @@
 // `zonequake-load service`, the client of a service; see ServiceClient in agent.proto.
+//
+// This folder sends requests to a service. It has one open-loop load generator, and a driver for each kind of request.
 #pragma once
 
 #include "agent/base/error.h"

@@ -1,5 +1,6 @@
-// The agent's side of the node faults. Each is one file in this folder, with its injection, its witness and its undo.
-// The syntax, the needs and the traits, which the controller uses too, are its row of kProcessVerbs.
+// This folder is the agent's side of the faults on processes and disks. Each is one file, with its injection, its
+// witness and its undo. The syntax, the needs and the traits, which the controller uses too, are its row of
+// kProcessVerbs.
 #pragma once
 
 #include <string>

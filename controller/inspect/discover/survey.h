@@ -1,4 +1,6 @@
 // Queries agents and systems for the node information of a cluster file. Changes nothing on the cluster.
+//
+// This folder implements `zonequake discover`: the survey of a cluster, and the file that it writes.
 #pragma once
 
 #include <stop_token>

@@ -4,6 +4,8 @@
 // The cluster file applies where no agent reports: for nodes without an agent, for prefixes, and for NAT addresses. An
 // address that nodes of several groups share belongs to no group, because a packet does not show which node it is for.
 // The gates of those nodes classify such a packet by its other address.
+//
+// This folder has the address map, and tracks the addresses of containers, pods and external hosts.
 #pragma once
 
 #include <map>

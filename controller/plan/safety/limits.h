@@ -1,4 +1,7 @@
 // Checks a blast radius against the limits of the cluster's owner and of the experiment. The stricter one applies.
+//
+// This folder decides whether a fault is safe to inject. It has the blast radius, the harm to workloads that are not
+// being tested, the limits and the quorum rule.
 #pragma once
 
 #include "controller/plan/plan.h"

@@ -1,4 +1,7 @@
 // The nodes and the workloads that the Kubernetes API lists.
+//
+// This folder is the platform for Kubernetes: its nodes, workloads and canaries. The subfolder `api` has the client,
+// its credentials, the Helm release and the port forwarder.
 #pragma once
 
 #include "controller/run/platform.h"

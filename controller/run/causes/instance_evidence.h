@@ -1,4 +1,6 @@
 // Stores what all schedulers of the cluster reported about their instances.
+//
+// This folder collects the evidence that explains a failure: connections, logs and the state of instances.
 #pragma once
 
 #include "controller/plan/plan.h"

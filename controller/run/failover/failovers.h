@@ -1,4 +1,7 @@
 // Carries out the failovers of a run at their times, proves them, and records them.
+//
+// This folder has the stages of an imitated failover, the proof that it worked, and the estimate of when the service
+// would recover.
 #pragma once
 
 #include <memory>

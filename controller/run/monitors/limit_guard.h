@@ -1,5 +1,8 @@
 // Evaluates the conditions that abort a run during its faults: an experiment's `abort_if` and the guards of a game day.
 // It does no I/O; the caller passes the current series at each check.
+//
+// This folder has the checks that a run repeats while it waits: addresses, members, nodes that join or leave, quorums
+// and `abort_if`.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,6 @@
 // Notifies the receivers of the cluster and of the game day when a fault starts and ends.
+//
+// This folder sends notifications to webhooks, commands, mail, Slack, Grafana and Alertmanager.
 #pragma once
 
 #include <future>

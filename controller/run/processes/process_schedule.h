@@ -1,5 +1,8 @@
 // Assigns the steps of process faults to the agents where possible, and otherwise to the controller, which runs hooks
 // and restarts testbed processes. It does no I/O.
+//
+// This folder carries out process faults and hooks. It decides whether an agent or the controller performs each action,
+// and how the action is undone.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // The controller's side of the clients of one [[service]]: their queries, and what becomes of their reports.
+//
+// This folder manages the services' clients, and keeps their state during a run.
 #pragma once
 
 #include <map>

@@ -1,6 +1,8 @@
 // Turns observations into signals. It routes each query result to the adapter that defined the query, and passes the
 // resulting samples to series().
 // Threading: any thread may call on_batch() and add(). Call everything else from one thread.
+//
+// This folder converts query results into stored signals, and provides the queries' credentials.
 #pragma once
 
 #include <deque>

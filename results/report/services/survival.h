@@ -1,4 +1,7 @@
 // Puts the answer of `zonequake survive` into words: the runs in which a cluster lost its zones, side by side.
+//
+// This folder has the tables of a run's services and workloads, the text that presents the result of `survive`, and the
+// table of outcomes that `zonequake check` predicts.
 #pragma once
 
 #include "results/answer/survive_answer.h"

@@ -28,6 +28,8 @@
 // exceeds its limit by no more than that wait is inconclusive, as is any excess if they waited for half of the time.
 // A missed limit that rests on the assumed default of an option is inconclusive too, unless it is also missed with
 // the option's plausible maximum.
+//
+// This folder evaluates expectations over time series.
 #pragma once
 
 #include <map>

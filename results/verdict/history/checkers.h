@@ -1,6 +1,9 @@
 // Checks the history of one system against its promises. The functions do no I/O. Each takes all operations of the
 // system, with those of each node in the order of their sequence numbers, and selects the ones that it needs. Every
 // operation is widened by its clock uncertainty, which can hide a violation but never creates one.
+//
+// This folder has the checkers of clients' histories: linearizability, sessions, watches, locks, leases, replicas and
+// lost writes.
 #pragma once
 
 #include <span>

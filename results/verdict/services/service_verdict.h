@@ -1,4 +1,6 @@
 // Turns the stages of a run's services into checks.
+//
+// This folder decides whether each service met its objective, kept its writes and fully recovered.
 #pragma once
 
 #include "results/records/check.h"

@@ -1,4 +1,6 @@
 // Turns the stages of a run's workloads into checks.
+//
+// This folder decides whether each workload kept enough ready pods.
 #pragma once
 
 #include "results/verdict/services/service_verdict.h"

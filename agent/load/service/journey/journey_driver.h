@@ -1,4 +1,7 @@
 // The driver of a service with steps, a program or a store: it runs the journeys, and reads their writes back.
+//
+// This folder runs journeys, whose steps are HTTP requests, programs or calls to a store. It also handles their
+// sessions and streams.
 #pragma once
 
 #include <memory>

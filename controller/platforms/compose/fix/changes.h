@@ -1,4 +1,6 @@
 // Chooses the changes with which a copy of a Compose project tries a remedy, and applies them. It does no I/O.
+//
+// This folder recognises client libraries, and has the changes that `--fix` tries.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -1,4 +1,7 @@
 // What a test of a Compose project can change although a copy is a sandbox.
+//
+// This folder is the sandbox for the copy of a Compose project: its overlay file systems, its firewall (BPF on its
+// cgroup), and the list of Compose features that can escape both.
 #pragma once
 
 #include <nlohmann/json.hpp>
