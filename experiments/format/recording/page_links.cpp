@@ -72,7 +72,7 @@ std::string_view entry_at_anchor(std::string_view page, const std::string& kind,
   return entry;
 }
 
-// Nobody has followed the link, and some links act, so it must say that it only shows the record or its form.
+// The user did not follow the link, and some links act, so it must say that it only shows the record or its form.
 bool only_opens_record(const std::string& url, const std::string& kind, const std::string& id) {
   const Exchange request{.url = url};
   const std::vector<Slot> slots = RequestDraft(request).slots;

@@ -155,9 +155,9 @@ TEST_F(ComposeProject, ThePlanNamesEachServiceThatIsInNoZone) {
   const auto choices = [&] { return platform().describe_choices(read().value(), /*has_managed_stores=*/false); };
   EXPECT_THAT(choices(), testing::Each(testing::Not(HasSubstr("in no zone"))));
   model_["services"]["agent"]["network_mode"] = "host";
-  model_["services"]["guest"]["network_mode"] = "container:other";
+  model_["services"]["helper"]["network_mode"] = "container:other";
   model_["services"]["signer"]["network_mode"] = "none";
-  EXPECT_THAT(choices(), testing::Contains("in no zone, because of `network_mode`: agent, guest and signer"));
+  EXPECT_THAT(choices(), testing::Contains("in no zone, because of `network_mode`: agent, helper and signer"));
 }
 
 TEST_F(ComposeProject, ClientsAndProbesStayInTheirNetworks) {
