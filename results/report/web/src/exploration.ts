@@ -69,7 +69,7 @@ function reproducer(
     'div',
     {},
     paragraph(
-      h('b', {}, `Reproducer, ${count(steps, 'step')}: `),
+      h('b', {}, `Reproducer, ${count(steps, 'fault')}: `),
       `${title}. ${n ? rate : 'Its rate was not measured.'}`,
     ),
     text

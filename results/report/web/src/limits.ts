@@ -48,7 +48,7 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
     served + failed ? kNone + ((kAll - kNone) * served) / (served + failed) : kUndecided;
   const upright = (value: number, style: string) =>
     s('line', { class: style, x1: x(value), x2: x(value), y1: 20, y2: kAxis });
-  const levels = { 'all served': kAll, 'none served': kNone, undecided: kUndecided };
+  const levels = { 'all served': kAll, 'none served': kNone, inconclusive: kUndecided };
   const picture = s(
     'svg',
     { role: 'img', 'aria-label': text, height: kAxis + 40 },
@@ -74,7 +74,7 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
         'circle',
         { class: rung.failed ? 'fails' : rung.served ? 'serves' : '', cx: x(rung.value), cy: y(rung), r: 5 },
         tooltip(
-          `${number(rung.value)} ${unit}: ${rung.served} served, ${rung.failed} failed, ${rung.undecided} undecided`,
+          `${number(rung.value)} ${unit}: ${rung.served} served, ${rung.failed} failed, ${rung.undecided} inconclusive`,
         ),
       ),
     ),
@@ -118,7 +118,11 @@ function ladderSection(ladder: Ladder): HTMLElement {
       'details',
       {},
       h('summary', { class: 'hint' }, 'Show the runs as a table'),
-      h('div', { class: 'scroll' }, headedTable('rows', [ladder.name, 'served', 'failed', 'undecided', 'runs'], rows)),
+      h(
+        'div',
+        { class: 'scroll' },
+        headedTable('rows', [ladder.name, 'served', 'failed', 'inconclusive', 'runs'], rows),
+      ),
     ),
   );
 }
