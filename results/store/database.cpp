@@ -68,6 +68,19 @@ std::unexpected<Error> newer_schema(const std::string& path, std::int64_t found,
               path, found, newest);
 }
 
+// The caller has the file's write lock. A copy from an earlier upgrade is replaced only by a whole one.
+Status keep_unmigrated_copy(const std::string& path, std::int64_t schema) {
+  const std::string copy = fmt::format("{}.schema-{}", path, schema), unfinished = copy + ".new";
+  std::error_code error;
+  std::filesystem::remove(unfinished, error);
+  if (Status copied = back_up_database(path, unfinished); !copied)
+    return std::unexpected(
+        std::move(copied).error().with_context(fmt::format("cannot upgrade {} without a backup", path)));
+  std::filesystem::rename(unfinished, copy, error);
+  if (error) return fail(ErrorCode::kInput, "cannot create the backup {}: {}", copy, error.message());
+  return {};
+}
+
 Status migrate(SQLite::Database& database, const std::string& path, std::span<const std::string_view> versions) {
   const auto newest = static_cast<std::int64_t>(versions.size());
   if (pragma(database, "user_version") == newest) return {};
@@ -79,6 +92,7 @@ Status migrate(SQLite::Database& database, const std::string& path, std::span<co
   if (found > newest) return newer_schema(path, found, newest);
   if (found < 0)
     return fail(ErrorCode::kInput, "cannot use {}: it is damaged (schema {}); choose another file", path, found);
+  if (found > 0 && found < newest && !is_in_memory(database)) ZQ_RETURN_IF_ERROR(keep_unmigrated_copy(path, found));
   for (std::int64_t version = found; version < newest; ++version) {
     database.exec(std::string(versions[static_cast<std::size_t>(version)]));
   }

@@ -109,6 +109,25 @@ TEST(StoreFile, MigratesStepByStepAndWholeOrNotAtAll) {
   EXPECT_FALSE((*kept)->tableExists("extra"));
 }
 
+TEST(StoreFile, IsCopiedBeforeAMigrationAndStaysIfThatFails) {
+  const TemporaryDirectory directory;
+  const std::string path = directory.file("old.db"), copy = path + ".schema-1";
+  const std::array<std::string_view, 2> versions{"CREATE TABLE runs (id INTEGER); INSERT INTO runs VALUES (7);",
+                                                 "DELETE FROM runs;"};
+  const auto runs_in = [&](const std::string& file) {
+    return open_database(file, std::span(versions).first(1)).value()->execAndGet("SELECT count(*) FROM runs").getInt();
+  };
+  ASSERT_EQ(runs_in(path), 1);
+  ASSERT_TRUE(open_snapshot(path, versions));
+  ASSERT_TRUE(std::filesystem::create_directory(copy)) << "reading needs no copy";
+  EXPECT_FALSE(open_database(path, versions));
+  EXPECT_EQ(runs_in(path), 1);
+  std::filesystem::remove(copy);
+  ASSERT_TRUE(open_database(path, versions));
+  ASSERT_TRUE(std::filesystem::exists(copy));
+  EXPECT_EQ(runs_in(copy), 1);
+}
+
 TEST(StoreFile, OpensWithTheSettingsItReliesOn) {
   const TemporaryDirectory directory;
   const auto database = open_database(directory.file("x.db"), migrations());
