@@ -99,8 +99,8 @@ ZQ_FINDING(kNoExchange, "no-exchange", kNote, kRun,
   "Add a step that uses the store; see `zonequake help steps`.")
 // Signals and the observation of the cluster.
 ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
-  "Observations were dropped from a full buffer, a disconnected agent did not deliver all of its own, or a client could not read its writes back.",
-  "Poll less often, and check the load on the controller and the nodes.")
+  "Some measurements did not reach the controller, because a buffer was full or an agent was disconnected, or a client could not read its writes back.",
+  "Check the load on the controller and the nodes, and that the service answers after the heal. Then repeat the run.")
 ZQ_FINDING(kObserverBroken, "observer-broken", kInvalid, kRun,
   "An expression of a system file exceeded its limits, a client broke the protocol or was too slow to read its writes back, or the history of a client has a gap.",
   "Correct what the message names; `zonequake systems try --write` tests a system file and its client.")
