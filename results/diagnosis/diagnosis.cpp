@@ -59,15 +59,17 @@ std::string name_of_instances(const Suspect& suspect) {
 }
 
 // Adds up the instances of one program that have the same trouble with one destination. The heaviest come first.
-std::vector<WeighedSuspect> merge_instances(std::vector<WeighedSuspect> all) {
+// Containers that both run "python" are different programs if their libraries differ.
+std::vector<WeighedSuspect> merge_instances(const RecordedRun& recorded, std::vector<WeighedSuspect> all) {
   std::ranges::stable_sort(all, std::greater{}, &WeighedSuspect::weight);
-  std::map<std::tuple<CauseKind, bool, std::string, ServerPort, std::string>, std::size_t> positions;
+  using Program = std::pair<std::string, std::set<std::string>>;
+  std::map<std::tuple<CauseKind, bool, std::string, ServerPort, Program>, std::size_t> positions;
   std::vector<WeighedSuspect> merged;
   for (const WeighedSuspect& instance : all) {
     const Suspect& suspect = instance.suspect;
-    const std::string name = name_of_instances(suspect);
+    const Program program{name_of_instances(suspect), names_of_libraries(recorded, suspect.parties.front().node)};
     const auto [position, is_new] =
-        positions.try_emplace({suspect.kind, suspect.inbound, suspect.peer.node, suspect.to, name}, merged.size());
+        positions.try_emplace({suspect.kind, suspect.inbound, suspect.peer.node, suspect.to, program}, merged.size());
     if (is_new) {
       merged.push_back(instance);
       continue;
@@ -100,12 +102,23 @@ bool is_queue_explained(const FailureScene& scene, const Suspect& queue, std::sp
   });
 }
 
+// The other clients of a store may be its consumers, but need not be while one on the path has trouble with it too.
+bool is_bystander(const FailureScene& scene, const Suspect& suspect, std::span<const WeighedSuspect> all) {
+  const auto is_guess = [&](const Suspect& each) {
+    return std::ranges::all_of(each.parties, [&](const Party& party) { return scene.is_only_guessed(party); });
+  };
+  return is_guess(suspect) && std::ranges::any_of(all, [&](const WeighedSuspect& other) {
+           return other.suspect.is_reached && !is_guess(other.suspect) && other.suspect.to == suspect.to &&
+                  other.weight > kShareBehindQueue * scene.failure_rate;
+         });
+}
+
 std::vector<Suspect> likeliest_suspects(const FailureScene& scene, std::span<const WeighedSuspect> ranked) {
   std::vector<Suspect> chosen;
   std::set<std::pair<std::string, ServerPort>> destinations;
   for (const auto& [suspect, weight, bonus] : ranked) {
     if (chosen.size() == kMaxSuspects || weight <= kLeastExplainedShare * scene.failure_rate) break;
-    if (!suspect.is_reached) continue;
+    if (!suspect.is_reached || is_bystander(scene, suspect, ranked)) continue;
     if (suspect.kind == CauseKind::kOverload && is_queue_explained(scene, suspect, ranked)) continue;
     if (destinations.emplace(suspect.peer.node, suspect.to).second) chosen.push_back(suspect);
   }
@@ -187,7 +200,7 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
     weight = factor * saturated_weight(weight, scene.failure_rate);
     bonus *= factor;
   }
-  const std::vector<WeighedSuspect> ranked = merge_instances(std::move(all));
+  const std::vector<WeighedSuspect> ranked = merge_instances(recorded, std::move(all));
   diagnosis.suspects = with_lost_quorum(scene, clues, likeliest_suspects(scene, ranked));
   diagnosis.suspects = with_ejected_servers(scene, std::move(diagnosis.suspects));
   diagnosis.suspects = with_instance_suspects(scene, recorded, std::move(diagnosis.suspects));

@@ -68,6 +68,15 @@ std::optional<FixNeed> need_of_client(const RecordedRun& recorded, const Suspect
   return need;
 }
 
+std::set<std::string> names_of_libraries(const RecordedRun& recorded, const std::string& node) {
+  std::set<std::string> names;
+  if (!recorded.scope || !recorded.scope->containers) return names;
+  for (const UsedLibrary& library : recorded.scope->containers->libraries) {
+    if (library.node == node) names.insert(library.spec.name);
+  }
+  return names;
+}
+
 std::vector<FixNeed> needs_of_parties(const Suspect& suspect) {
   std::vector<FixNeed> needs;
   if (!suspect.need) return needs;

@@ -115,7 +115,8 @@ LogClues::LogClues(std::span<const LogPattern> patterns, const FailureScene& sce
               .is_error = is_demotion || log_severity(pattern.example) != LogSeverity::kOther,
               .is_demotion = is_demotion,
               .names_lost_server = std::ranges::any_of(lost, is_named),
-              .is_on_path = !writer.is_of_user() || scene.reached.contains(writer)};
+              .is_on_path = !writer.is_of_user() || scene.reached.contains(writer),
+              .may_be_bystander = scene.is_only_guessed(writer)};
     clue.is_error |= clue.names_lost_server;  // in whatever words
     if (clue.count == 0) {
       clue.age = scene.returned.contains(pattern.node)             ? Age::kWhileLost
@@ -230,7 +231,8 @@ std::vector<QuotedLog> LogClues::others(std::span<const Suspect> suspects, std::
   };
   take([&](const Clue& clue) {
     const bool is_late = has_cause && mono_from_ns(clue.pattern->first_mono_ns) > established_;
-    return clue.is_error && !is_late && programs.insert(program_of(clue)).second;
+    return clue.is_error && !is_late && !(has_cause && clue.may_be_bystander) &&
+           programs.insert(program_of(clue)).second;
   });
   take([&](const Clue& clue) { return !has_cause && programs.insert(program_of(clue)).second; });
   take([&](const Clue& clue) { return !has_cause && clue.age != Age::kBeforeStage; });

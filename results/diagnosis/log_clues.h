@@ -39,7 +39,7 @@ class LogClues {
     const LogPattern* pattern;
     Age age;
     std::uint64_t count;  // in that time
-    bool is_error, is_demotion, names_lost_server, is_on_path;
+    bool is_error, is_demotion, names_lost_server, is_on_path, may_be_bystander;
 
     [[nodiscard]] bool is_repeated() const;
     [[nodiscard]] QuotedLog quote() const;

@@ -82,6 +82,11 @@ std::string_view usual_remedy_of(const Suspect& suspect) {
     if (suspect.has_exited()) return "retries instead of an exit, and a restart policy";
     if (event->trouble == InstanceTrouble::kWarning) return "";
   }
+  // Where a library has such a setting, its file says so.
+  if (suspect.need && suspect.need->flaw == ClientFlaw::kSilence && !suspect.need->libraries.empty()) {
+    return "the sysctls net.ipv4.tcp_retries2=5 and net.ipv4.tcp_syn_retries=2 for its container, as zonequake has no "
+           "tested setting for that library";
+  }
   if (suspect.is_party_impaired) return "a balancer that leaves the impaired zone";
   if (suspect.is_between_peers && suspect.kind == CauseKind::kImpairedServer)
     return "evicting such a member, or replication that waits for any of several replicas";

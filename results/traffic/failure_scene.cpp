@@ -388,6 +388,11 @@ FailureScene FailureScene::of_all_requests(const RecordedRun& recorded, const Se
   return scene;
 }
 
+bool FailureScene::is_only_guessed(const Party& party) const {
+  const auto found = reached.find(party);
+  return party.is_of_user() && found != reached.end() && found->second.guesses > 0;
+}
+
 bool FailureScene::are_all_lost(const InstanceList& instances) const {
   const auto is_lost = [this](const InstanceRecord* instance) { return stage.lost.contains(instance->node); };
   return stage.has_fault && !instances.empty() && std::ranges::all_of(instances, is_lost);

@@ -81,6 +81,8 @@ struct FailureScene {
   bool lacks_instances = false;        // a workload served, but with too few
   unsigned restarts = 0;               // of that workload's surviving instances, in the whole stage
 
+  // Returns whether a program of the user counts as reached only because it might consume what the requests produce.
+  [[nodiscard]] bool is_only_guessed(const Party& party) const;
   // Returns whether the list has instances, and all are on lost nodes.
   [[nodiscard]] bool are_all_lost(const InstanceList& instances) const;
   // Returns the instances that the link's party could have used, including its peer; none if that is no instance.

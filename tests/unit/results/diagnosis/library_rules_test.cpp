@@ -41,6 +41,31 @@ useless = [{ against = "silence", text = "A ping does not help." }, { against = 
   EXPECT_EQ(first_text().code, "");
 }
 
+TEST_F(ShopWithLibraries, GetsNoSettingThatItsLibraryMayLack) {
+  has("driver", "ports = [5432]");
+  EXPECT_THAT(first_text().remedy, testing::AllOf(HasSubstr("tcp_retries2"), Not(HasSubstr("keepalive"))));
+}
+
+TEST_F(ShopWithLibraries, IsNotTakenForAContainerWithOtherLibraries) {
+  run_.connections.entries.push_back({"shop", "fd66::c1", 8080, "c1"});
+  listens({"c1"}, "shop", 8080);
+  ConnectionGroup other = link("shop", "a1", 5432);
+  other.node = "c1";
+  talks(other, kBusy, kDead);
+  EXPECT_EQ(first().parties.size(), 2U);
+  has("driver", kDriver);
+  EXPECT_EQ(first().parties.size(), 1U);
+}
+
+TEST_F(ShopWithLibraries, IsBlamedBeforeOtherClientsOfItsStore) {
+  for (const char* const owner : {"report1", "report2", "report3"}) {
+    ConnectionGroup other = link(owner, "a1", 5432);
+    other.program = "python";
+    talks(other, kBusy, kDead);
+  }
+  EXPECT_THAT(suspects(), testing::ElementsAre("dead-connection shop a1:5432"));
+}
+
 TEST_F(ShopWithLibraries, GetsNoTimeoutForAServerThatIsGone) {
   has("driver", kDriver);
   std::erase_if(run_.connections.listeners, [](const ListenerRecord& listener) { return listener.node == "c1"; });
