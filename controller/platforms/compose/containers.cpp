@@ -144,6 +144,14 @@ Container inspected_container(const json& object, std::map<std::string, std::str
   return container;
 }
 
+Result<json> inspect_project(const Engine& engine, const std::string& project) {
+  ZQ_TRY(std::vector<std::string> arguments, engine.list("container", project));
+  if (arguments.empty()) return json::array();
+  arguments.insert(arguments.begin(), "inspect");
+  ZQ_TRY(const std::string printed, engine.docker(arguments));
+  return parse_json(printed);
+}
+
 }  // namespace
 
 const json& members_at(const json& root, JsonPath path) {
@@ -204,11 +212,17 @@ std::vector<Container> inspected_containers(const json& inspected) {
 }
 
 Result<std::vector<Container>> read_containers(const Engine& engine, const std::string& project) {
-  ZQ_TRY(std::vector<std::string> arguments, engine.list("container", project));
-  if (arguments.empty()) return std::vector<Container>();
-  arguments.insert(arguments.begin(), "inspect");
-  ZQ_TRY(const std::string printed, engine.docker(arguments));
-  return inspected_containers(parse_json(printed));
+  return inspect_project(engine, project).transform(inspected_containers);
+}
+
+Result<std::vector<Container>> read_jobs(const Engine& engine, const std::string& project) {
+  ZQ_TRY(const json inspected, inspect_project(engine, project));
+  std::vector<Container> jobs;
+  for (const json& object : json_list(inspected, {})) {
+    std::map<std::string, std::string> labels = json_texts(object, {"Config", "Labels"});
+    if (labels[kRoleLabel] == "job") jobs.push_back(inspected_container(object, labels));
+  }
+  return jobs;
 }
 
 }  // namespace zq::compose

@@ -87,5 +87,7 @@ struct Container {
 
 // Returns the inspected_containers() of a project, with the stopped ones.
 Result<std::vector<Container>> read_containers(const Engine& engine, const std::string& project);
+// Returns the jobs of a copy, which are on no node.
+Result<std::vector<Container>> read_jobs(const Engine& engine, const std::string& project);
 
 }  // namespace zq::compose

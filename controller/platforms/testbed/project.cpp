@@ -109,8 +109,10 @@ Status start_project(const Cluster& cluster, State& state, const TestbedOptions&
   ZQ_TRY(const UniqueFd members, open_file(cgroup + "/cgroup.procs", O_WRONLY));
   Status started = start_sandbox(cluster, state, {.stop = options.stop, .cgroup = members.get()});
   if (started || started.error().code == ErrorCode::kCancelled) return started;
-  const auto containers = compose::read_containers({state.project->engine}, state.project->name);
+  const compose::Engine engine{state.project->engine};
+  auto containers = compose::read_containers(engine, state.project->name);
   if (containers && started.error().code == ErrorCode::kUnavailable) {
+    if (const auto jobs = compose::read_jobs(engine, state.project->name)) containers->append_range(*jobs);
     for (const compose::Container& container : *containers) link_log(container, layout);
     if (options.progress) std::ranges::for_each(compose::last_lines_of_failed(*containers), options.progress);
   }
