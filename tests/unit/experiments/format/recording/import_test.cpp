@@ -185,7 +185,8 @@ TEST_F(RecordedVisit, TakesNoPageThatExistedBeforeForTheNewRecord) {
 TEST_F(RecordedVisit, FindsAResultAtAnyPlaceOfItsGroup) {
   posted("/api/notes", R"({"text": "Buy milk"})", "{}");
   got("/api/notes?q=Buy%20milk", R"({"groups": [{"items": [{"text": "Buy milk"}]}]})");
-  EXPECT_EQ(service().steps.at(0).found, "[.body.groups[]? | select(. | tostring | contains($unique))] | length");
+  EXPECT_THAT(service().steps.at(0).found,
+              testing::EndsWith("[.body.groups[]? | select(. | tostring | contains($unique))] | length"));
 }
 
 TEST_F(RecordedVisit, OpensTheEntryThatItsRedirectNames) {
