@@ -149,7 +149,7 @@ bool has_mark(const json* record, const std::string& mark) {
 
 // memmem() is several times as fast as find(), which matters in a large recording.
 std::size_t find_fast(std::string_view text, std::string_view part, std::size_t from) {
-  if (from > text.size() || part.empty()) return text.npos;
+  if (from >= text.size() || part.empty()) return text.npos;
   const void* const found = ::memmem(text.data() + from, text.size() - from, part.data(), part.size());
   return found == nullptr ? text.npos : static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
 }
