@@ -409,13 +409,11 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   const std::string head = !text.empty() ? text
                                          : fmt::format("name = \"{}\"\n\n[compose]\nfiles = {}\nexclude = {}\n",
                                                        short_name(project), toml_list(spec.files), toml_list(excluded));
-  // A file of steps may have been imported from a recording. One base cannot stand for several servers.
-  const Url recorded = urls.empty() ? Url() : parse_url(urls.front());
   const bool are_recorded =
-      !urls.empty() && !options.urls.empty() && std::ranges::all_of(options.urls, names_steps) &&
-      std::ranges::all_of(urls, [&](const std::string& url) { return parse_url(url).server == recorded.server; });
+      !urls.empty() && !options.urls.empty() && std::ranges::all_of(options.urls, names_recording);
   const std::string base =
       options.base.empty() && are_recorded ? base_behind_port(urls.front(), planned) : options.base;
+  const Url recorded = urls.empty() ? Url() : parse_url(urls.front());
   for (std::string& url : urls) {
     const std::string lower = lower_case(url);  // a HOST:PORT such as httpd:80 is no URL
     if (!base.empty() && (lower.starts_with("http://") || lower.starts_with("https://"))) url = base;
