@@ -248,6 +248,19 @@ Result<std::vector<std::string>> targets_of_arguments(const std::vector<std::str
   return targets;
 }
 
+// A HOST:PORT such as httpd:80 is no URL, and neither is the path of a step.
+bool is_http_target(const std::string& target) {
+  const std::string lower = lower_case(target);
+  return lower.starts_with("http://") || lower.starts_with("https://");
+}
+
+// Returns nothing if there are several, because one base cannot stand for them all.
+std::string only_http_server(const std::vector<std::string>& targets) {
+  std::set<std::string> servers;
+  for (const std::string& url : targets | std::views::filter(is_http_target)) servers.insert(parse_url(url).server);
+  return servers.size() == 1 ? *servers.begin() : "";
+}
+
 // A browser has used the port that the project publishes. Returns nothing if the URL is not on such a port.
 std::string base_behind_port(const std::string& target, const std::vector<Container>& containers) {
   const Url url = parse_http_url(target);
@@ -409,20 +422,15 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   const std::string head = !text.empty() ? text
                                          : fmt::format("name = \"{}\"\n\n[compose]\nfiles = {}\nexclude = {}\n",
                                                        short_name(project), toml_list(spec.files), toml_list(excluded));
-  const bool are_recorded =
-      !urls.empty() && !options.urls.empty() && std::ranges::all_of(options.urls, names_recording);
-  const std::string base =
-      options.base.empty() && are_recorded ? base_behind_port(urls.front(), planned) : options.base;
-  const Url recorded = urls.empty() ? Url() : parse_url(urls.front());
-  for (std::string& url : urls) {
-    const std::string lower = lower_case(url);  // a HOST:PORT such as httpd:80 is no URL
-    if (!base.empty() && (lower.starts_with("http://") || lower.starts_with("https://"))) url = base;
-  }
+  // A file of steps may have been imported from a recording.
+  const bool are_recorded = !options.urls.empty() && std::ranges::all_of(options.urls, names_steps);
+  const std::string recorded = are_recorded ? only_http_server(urls) : "";
+  const std::string base = options.base.empty() ? base_behind_port(recorded, planned) : options.base;
+  if (!base.empty()) std::ranges::replace_if(urls, is_http_target, base);
   ZQ_TRY(Cluster cluster, cluster_of(path, head, spec, spec.is_attached ? running : planned, urls));
   cluster.service_options.base = base;
   // Many applications accept only the address that they are set up for.
-  if (base != options.base)
-    cluster.service_options.headers["Host"] = recorded.server.substr(recorded.server.rfind('/') + 1);
+  if (base != options.base) cluster.service_options.headers["Host"] = recorded.substr(recorded.rfind('/') + 1);
   warn_of_override(cluster);
   if (!spec.is_attached) return cluster;
   ZQ_RETURN_IF_ERROR(check_origin(engine, running.front(), spec.files));
