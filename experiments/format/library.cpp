@@ -105,6 +105,8 @@ Result<LibrarySpec> parse_library(const std::string& text, const std::string& pa
   return report.status().transform([&] { return library; });
 }
 
+ClientSettings short_kernel_timers() { return {{"net.ipv4.tcp_retries2", "5"}, {"net.ipv4.tcp_syn_retries", "2"}}; }
+
 std::string describe_client_settings(const ClientSettings& settings) {
   std::vector<std::string> words;
   for (const auto& [name, value] : settings) words.push_back(name + "=" + value);

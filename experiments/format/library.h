@@ -64,6 +64,10 @@ struct LibrarySpec {
 // Fails with kInput and all mistakes of the file.
 Result<LibrarySpec> parse_library(const std::string& text, const std::string& path);
 
+// The sysctls that end a silence for any library. Linux then gives up on unanswered data after 13 s instead of 15
+// minutes, and on a connect after 7 s instead of 2 minutes.
+[[nodiscard]] ClientSettings short_kernel_timers();
+
 // Returns "connectTimeout=5 and socketTimeout=10".
 [[nodiscard]] std::string describe_client_settings(const ClientSettings& settings);
 

@@ -72,7 +72,7 @@ std::string_view usual_remedy_of_kind(CauseKind kind) {
   return "";
 }
 
-std::string_view usual_remedy_of(const Suspect& suspect) {
+std::string usual_remedy_of(const Suspect& suspect) {
   if (const std::optional<InstanceEvent>& event = suspect.event) {
     if (!event->remedy.empty()) return event->remedy;
     if (event->trouble == InstanceTrouble::kNotCreated) return "webhooks in several zones, or a higher quota";
@@ -84,8 +84,8 @@ std::string_view usual_remedy_of(const Suspect& suspect) {
   }
   // Where a library has such a setting, its file says so.
   if (suspect.need && suspect.need->flaw == ClientFlaw::kSilence && !suspect.need->libraries.empty()) {
-    return "the sysctls net.ipv4.tcp_retries2=5 and net.ipv4.tcp_syn_retries=2 for its container, as zonequake has no "
-           "tested setting for that library";
+    return fmt::format("the sysctls {} for its container, as zonequake has no tested setting for that library",
+                       describe_client_settings(short_kernel_timers()));
   }
   if (suspect.is_party_impaired) return "a balancer that leaves the impaired zone";
   if (suspect.is_between_peers && suspect.kind == CauseKind::kImpairedServer)
@@ -97,7 +97,7 @@ std::string_view usual_remedy_of(const Suspect& suspect) {
   if (suspect.inbound && suspect.symptom == Symptom::kWaits)
     return "replication that waits for any of several replicas";
   if (suspect.inbound) return "a timeout for idle clients that hold a lock";
-  return usual_remedy_of_kind(suspect.kind);
+  return std::string(usual_remedy_of_kind(suspect.kind));
 }
 
 std::span<const UsedLibrary> libraries_of_suspect(const Suspect& suspect) {
@@ -131,7 +131,7 @@ std::string describe_remedy(const Suspect& suspect) {
       sentences.push_back(
           fmt::format("Remedy for {}: {}. {}", library.spec.title, words_of_library_remedy(remedy), remedy.cost));
   }
-  if (const std::string_view usual = usual_remedy_of(suspect); sentences.empty() && !usual.empty())
+  if (const std::string usual = usual_remedy_of(suspect); sentences.empty() && !usual.empty())
     sentences.push_back(fmt::format("Usual remedy: {}.", usual));
   for (const UsedLibrary& library : libraries_of_suspect(suspect)) {
     for (const UselessSetting& setting : library.spec.useless) sentences.push_back(setting.text);

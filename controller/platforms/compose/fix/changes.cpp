@@ -14,9 +14,6 @@
 namespace zq::compose {
 namespace {
 
-// Linux then gives up on unanswered data after 13 s instead of 15 minutes, and on a connect after 7 s instead of 2.
-ClientSettings short_kernel_timers() { return {{"net.ipv4.tcp_retries2", "5"}, {"net.ipv4.tcp_syn_retries", "2"}}; }
-
 bool is_list_of_words(std::string_view url) { return !url.contains("://") && url.contains("host="); }
 
 // A password may have a '?', so the query begins after the login. A query's own '@' follows an '='.
