@@ -270,8 +270,7 @@ void add_why_command(CLI::App& app, int& exit_code) {
   command->footer(
       "Without --confirm it only reads the results. See `zonequake help why`.\n"
       "Exit code with --confirm: 0 confirmed, 1 sparing did not help, 2 inconclusive or not testable, 3 stopped, 64 "
-      "bad "
-      "input or beyond the limits.\n\n"
+      "bad input or beyond the limits.\n\n"
       "Example:\nsudo zonequake why 1 --confirm --cluster shop --testbed");
   command->add_option("run", arguments->run, "Number of the run, or 'last' (default: the newest that failed)");
   command->add_option("--service", arguments->service, "Explain only this service or workload")->option_text("NAME");

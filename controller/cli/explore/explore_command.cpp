@@ -105,8 +105,7 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       "The same command resumes after an interruption. On a real cluster it stops at the first damage. See `zonequake "
       "help explore`.\n"
       "Exit code: 0 no finding, or only documented ones; 1 a proven or confirmed finding; 2 inconclusive; 3 stopped; "
-      "64 "
-      "bad input.\n\n"
+      "64 bad input.\n\n"
       "Example:\nsudo zonequake explore -c cluster.toml --testbed --for 10m");
   command->add_option("--for", arguments->time, "How long to run. Up to a third is used to confirm and shrink findings")
       ->option_text("DURATION")
