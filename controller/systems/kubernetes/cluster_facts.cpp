@@ -106,14 +106,15 @@ class FactReader {
       ZQ_TRY(objects_, list_workload_objects(list_, ""));
       return true;
     }
+    // Pods are most of the data, so a namespace is asked for its own only if the user may not list them all.
+    Result<json> pods = list_("/api/v1/pods?fieldSelector=status.phase!=Succeeded,status.phase!=Failed");
     for (const std::string& name_space : system_.namespaces) {
-      ZQ_TRY(WorkloadObjects listed, list_workload_objects(list_, name_space));
+      ZQ_TRY(WorkloadObjects listed, list_workload_objects(list_, name_space, /*with_pods=*/!pods));
       for (const auto kind : {&WorkloadObjects::pods, &WorkloadObjects::deployments, &WorkloadObjects::stateful_sets,
                               &WorkloadObjects::daemon_sets, &WorkloadObjects::services, &WorkloadObjects::budgets}) {
         for (json& object : listed.*kind) (objects_.*kind).push_back(std::move(object));
       }
     }
-    Result<json> pods = list_("/api/v1/pods?fieldSelector=status.phase!=Succeeded,status.phase!=Failed");
     if (!pods) {
       facts_.missing.push_back(pods.error().message);
       return false;

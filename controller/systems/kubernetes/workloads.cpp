@@ -100,10 +100,12 @@ bool is_cluster_dns(const json& object) {
          labels["kubernetes.io/service-name"] == "kube-dns" || object_name(object) == "kube-dns";
 }
 
-Result<WorkloadObjects> list_workload_objects(const ListObjects& list, const std::string& name_space) {
+Result<WorkloadObjects> list_workload_objects(const ListObjects& list, const std::string& name_space, bool with_pods) {
   const std::string scope = name_space.empty() ? "/" : "/namespaces/" + name_space + "/";
   WorkloadObjects objects;
-  ZQ_TRY(objects.pods, list("/api/v1" + scope + "pods"));
+  if (with_pods) {
+    ZQ_TRY(objects.pods, list("/api/v1" + scope + "pods"));
+  }
   ZQ_TRY(objects.services, list("/api/v1" + scope + "services"));
   ZQ_TRY(objects.deployments, list("/apis/apps/v1" + scope + "deployments"));
   ZQ_TRY(objects.stateful_sets, list("/apis/apps/v1" + scope + "statefulsets"));

@@ -43,7 +43,8 @@ struct WorkloadObjects {
 };
 
 // Lists them in a namespace, or in all if it is empty. Fails with the first error of `list`.
-Result<WorkloadObjects> list_workload_objects(const ListObjects& list, const std::string& name_space);
+Result<WorkloadObjects> list_workload_objects(const ListObjects& list, const std::string& name_space,
+                                              bool with_pods = true);
 
 // The pods of one owner. All pointers lead into the WorkloadObjects, which must outlive it.
 struct PodWorkload {
