@@ -109,8 +109,6 @@ if(ZQ_SANITIZE)
     add_library(zq_asan OBJECT tests/asan/runtime.cpp)
     target_compile_definitions(zq_asan PRIVATE ZQ_BUILD_DIR="${PROJECT_BINARY_DIR}")
     target_link_libraries(zq_sanitize INTERFACE $<TARGET_OBJECTS:zq_asan>)
-    # As a shared library beside libasan, libubsan ignores log_path.
-    target_link_options(zq_sanitize INTERFACE -static-libasan -static-libubsan)
   endif()
 endif()
 target_link_libraries(zq_options INTERFACE zq_sanitize fmt::fmt)
