@@ -111,7 +111,7 @@ bool is_quantity(std::string_view text) {
 
 std::vector<std::string> words_of_name(std::string_view name) {
   std::vector<std::string> words;
-  for (const std::string_view part : parts_between(name, " -._")) {
+  for (const std::string_view part : parts_between(name, " -._[]")) {
     for (const std::string_view word : split_at_capitals(part)) words.push_back(lower_case(word));
   }
   return words;

@@ -182,10 +182,19 @@ class JourneyWriter {
     });
   }
 
+  [[nodiscard]] bool is_search(std::size_t at) const {
+    const auto asks_for_mark = [&](const Slot& slot) {
+      return slot.place != Place::kHeader && slot.place != Place::kPath && slot.value.contains(visit_.mark);
+    };
+    return !visit_.mark.empty() && at > *visit_.write &&
+           std::ranges::any_of(RequestDraft(exchange(at)).slots, asks_for_mark);
+  }
+
   // Only what creates a record, or lists the one that was just written, has a name that the next journey will not get.
   std::optional<Source> source_of_id(const Slot& slot, std::size_t before) const {
     if (visit_.write && before > *visit_.write && write_has_fixed_id(slot.name, slot.value)) return std::nullopt;
-    const std::size_t end = first_use(slot, before);
+    // A search must also find a write whose response was lost, and its filters may have the record's number by chance.
+    const std::size_t end = std::min(first_use(slot, before), is_search(before) ? *visit_.write : before);
     for (std::size_t at = visit_.login ? *visit_.login + 1 : 0; at < end; ++at) {
       const bool is_list = only_reads(exchange(at));
       if (is_list && (visit_.mark.empty() || at < *visit_.write)) continue;
@@ -347,7 +356,8 @@ class JourneyWriter {
     std::optional<std::size_t> step;
     for (const Slot& slot : read.slots) {
       if (slot.place == Place::kHeader || slot.value.empty() || ++searches_ > kMostSearches) continue;
-      if (slot.value == new_uuid_.value) step = std::max(step, visit_.write);
+      if (slot.value == new_uuid_.value || contains(visit_.other_texts, slot.value))
+        step = std::max(step, visit_.write);
       if (const auto source = source_of_id(slot, at))
         step = std::max<std::optional<std::size_t>>({step, source->at, visit_.write});
     }
@@ -367,28 +377,26 @@ class JourneyWriter {
         read_by_guess())
       return;
     doubt(
-        "No request reads just the record that was written, so lost writes are NOT noticed. Record again, and open "
-        "that record or search for its text.");
+        "No request reads just the record that was written, or only by way of a list, so lost writes are NOT noticed. "
+        "Record again, and search for the text that you have typed.");
   }
 
   // Only a search can find a write twice, or one whose response was lost.
   bool read_by_search(const std::vector<std::size_t>& reads) {
     for (const std::size_t at : reads) {
       RequestDraft request(exchange(at));
-      const auto asks_for_mark = [&](const Slot& slot) {
-        return slot.place != Place::kHeader && slot.value.contains(visit_.mark);
-      };
-      const auto asking = std::ranges::find_if(request.slots, asks_for_mark);
-      if (asking == request.slots.end()) continue;
-      const std::optional<std::string> count = expression_for_count(exchange(at).response, visit_.mark);
-      // A page of results repeats the query, so only its link shows a result.
-      const std::optional<LinkAroundMark> link = link_around_mark(exchange(at).response, visit_.base, visit_.mark);
-      if (!count && !link && asking->place != Place::kPath) continue;
-      const std::string found = count                           ? *count
-                                : asking->place == Place::kPath ? ""
-                                                                : fmt::format("[{}] | length", link->expression);
+      // Such a page is that of the record.
+      const bool is_in_path = std::ranges::any_of(request.slots, [&](const Slot& slot) {
+        return slot.place == Place::kPath && slot.value.contains(visit_.mark);
+      });
+      if (!is_in_path && !is_search(at)) continue;
+      const Response& response = exchange(at).response;
+      std::optional<std::string> count = expression_for_count(response, visit_.mark);
+      if (!count && !is_in_path && response.type.contains("html"))
+        count = expression_for_results(response, visit_.mark);
+      if (!count && !is_in_path) continue;
       read_back_ = {*visit_.write, keys_of_read(request, at)};
-      read_back_->keys += found.empty() ? "contains = \"{unique}\"\n" : fmt::format("found = {}\n", jq_string(found));
+      read_back_->keys += count ? fmt::format("found = {}\n", jq_string(*count)) : "contains = \"{unique}\"\n";
       finds_copies_ = count.has_value();
       return true;
     }
@@ -469,19 +477,23 @@ class JourneyWriter {
   // The check of the writes proves itself before any fault, so a wrong guess cannot give a verdict.
   bool read_by_guess() {
     const std::size_t write = *visit_.write;
-    const std::optional<std::string> id = id_of_record(exchange(write).response);
-    if (!id || write_has_fixed_id("id", *id)) return false;
-    const std::optional<std::string> expression = expression_for_id(exchange(write).response, {"id", *id});
-    if (!expression) return false;
+    const std::vector<Slot>& written = steps_.at(write).request.slots;
     const std::string url = exchange(write).url.substr(0, exchange(write).url.find('?'));
-    const Exchange guessed{.url = url.substr(0, url.find_last_not_of('/') + 1) + (url.ends_with('/') ? "/ID/" : "/ID")};
+    const auto is_name = [](const Slot& slot) { return slot.place == Place::kPath && slot.placeholder == kUnique; };
+    Exchange guessed{.url = exchange(write).url};
+    std::optional<std::string> expression;
+    if (std::ranges::none_of(written, is_name)) {
+      const std::optional<std::string> id = id_of_record(exchange(write).response);
+      if (id && !write_has_fixed_id("id", *id)) expression = expression_for_id(exchange(write).response, {"id", *id});
+      if (!expression) return false;
+      guessed.url = url.substr(0, url.find_last_not_of('/') + 1) + (url.ends_with('/') ? "/ID/" : "/ID");
+    }
     RequestDraft request(guessed);
     for (Slot& slot : request.slots) {
-      const std::vector<Slot>& written = steps_.at(write).request.slots;
       const auto position = static_cast<std::size_t>(&slot - request.slots.data());
-      if (slot.value == "ID")
+      if (expression && slot.value == "ID")
         slot.replace("ID", keep({write, *expression}, "id"));
-      else if (position < written.size() && written[position].place == Place::kPath)
+      else if (position < written.size() && written[position].place == slot.place)
         slot = written[position];
     }
     read_unrecorded(write, request);
@@ -498,7 +510,9 @@ class JourneyWriter {
     } else if (!visit_.write) {
       doubt("The recording has no write, so the journey is its last request.");
     } else if (visit_.mark.empty()) {
-      doubt("No response shows a text that was typed, so the last write is sent as recorded, and is not read back.");
+      doubt(
+          "No text that was typed is recognised in a response, so the last write is sent as recorded, and is not read "
+          "back. Record again, type several words, and search for them.");
     }
     if (read_back_ && !finds_copies_)
       doubt(

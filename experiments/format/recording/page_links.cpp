@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <initializer_list>
 #include <string_view>
@@ -97,7 +98,42 @@ bool only_opens_record(const std::string& url, const std::string& kind, const st
   return is_of_collection || std::ranges::any_of(slots, says_so);
 }
 
+// The page repeats the query in its form and its links, and may highlight each word of a result.
+std::string without_tags(std::string_view markup) {
+  std::string text;
+  for (const std::string_view piece : split(markup, '<')) {
+    if (const std::size_t end = piece.find('>'); end != piece.npos) text += piece.substr(end + 1);
+  }
+  return text;
+}
+
+std::size_t elements_that_show(std::string_view page, std::string_view opening, std::string_view closing,
+                               const std::string& mark) {
+  std::size_t count = 0;
+  for (std::size_t at = find_fast(page, opening); at != page.npos;) {
+    const std::size_t next = find_fast(page, opening, at + 1);
+    const std::string_view element = page.substr(at, next - at);
+    const std::string text = without_tags(element.substr(0, find_fast(element, closing)));
+    if (text.contains(mark) || text.contains(escape_markup(mark))) ++count;
+    at = next;
+  }
+  return count;
+}
+
 }  // namespace
+
+std::optional<std::string> expression_for_results(const Response& response, const std::string& mark) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kResults{
+      {{"<tr", "</tr>"}, {"<dt", "</dt>"}, {"<article", "</article>"}, {"<a ", "</a>"}}};
+  for (const auto& [opening, closing] : kResults) {
+    if (elements_that_show(response.body, opening, closing, mark) != 1) continue;
+    // gsub() is slow, so it gets only the elements that have the end of the text.
+    return fmt::format(R"([.body | split("{}")[1:][] | split("{}")[0] | select(contains($unique[-12:])))"
+                       R"( | "<" + . | gsub("<[^>]*>"; "") | select(contains($unique))] | length)",
+                       opening, closing);
+  }
+  return std::nullopt;
+}
 
 std::optional<LinkAroundMark> link_around_mark(const Response& response, const std::string& base,
                                                const std::string& mark) {

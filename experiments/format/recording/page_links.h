@@ -1,6 +1,7 @@
-// Finds the link in a recorded page that leads to just the record with the mark, the text that the user has typed.
+// Finds the row or link in a recorded page that stands for the record with the mark, the text that the user has typed.
 //
-// Each function returns nothing if the page has no such link on the server `base`. Expressions are in jq.
+// Each function returns nothing if the page has none, or only a link to another server than `base`. Expressions are in
+// jq.
 #pragma once
 
 #include <optional>
@@ -17,6 +18,9 @@ struct LinkAroundMark {
 // Returns the first link that has the mark in its text.
 [[nodiscard]] std::optional<LinkAroundMark> link_around_mark(const Response& response, const std::string& base,
                                                              const std::string& mark);
+
+// For a page of search results. Returns an expression that counts the rows, or else the links, that show the mark.
+[[nodiscard]] std::optional<std::string> expression_for_results(const Response& response, const std::string& mark);
 
 struct LinkOfEntry {
   std::string target;      // the recorded path, with its query

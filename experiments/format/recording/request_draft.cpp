@@ -128,7 +128,7 @@ void RequestDraft::add_headers() {
     // Each browser has a long list of its own for pages.
     if (name == "accept" && value.starts_with("text/html")) value = "text/html";
     if (name == "referer") value = parse_url(value).server + "/";
-    const bool is_implied = (name == "accept" && value == "*/*") || (name == "referer" && !exchange_->may_write()) ||
+    const bool is_implied = (name == "accept" && value == "*/*") ||
                             (name == "content-type" && (format_ == Format::kParts || !exchange_->may_write()));
     if (!is_implied && !is_header_of_client(name) && !value.empty() && value.find_first_of("\r\n") == value.npos &&
         seen.insert(name).second)

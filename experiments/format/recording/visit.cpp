@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "agent/base/ip.h"
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
@@ -17,9 +18,11 @@ namespace zq::recording {
 namespace {
 
 // These bound the searches through all responses.
-constexpr std::size_t kMostWritesTried = 40, kMostTextsTried = 6;
+constexpr std::size_t kMostWritesTried = 40, kMostTextsTried = 6, kMostSearchesTried = 50;
 constexpr std::ptrdiff_t kLongestGapOfRedirect = 50;
 constexpr std::size_t kShortestTypedText = 3, kLongestTypedText = 2000;
+constexpr int kLikenessOfName = 3;
+constexpr int kStatusCreated = 201;
 
 // Returns "example.com" for the host api.example.com.
 std::string site_of(const std::string& url) {
@@ -69,27 +72,61 @@ bool names_record(const Slot& slot) {
   return has_word_of(slot.name, kWords);
 }
 
-// Returns how much a value looks like one that a person has typed; 0 = not at all.
-int likeness_of_typed_text(const Slot& slot) {
-  static constexpr auto kWords = std::to_array<std::string_view>(
-      {"content", "text", "body", "message", "comment", "description", "note", "notes", "summary", "value"});
+struct TypedText {
+  std::string value;
+  int likeness = 0;           // how much it looks like a text that a person has typed
+  bool names_record = false;  // two records may not be allowed to share it
+};
+
+bool may_be_typed(const Slot& slot) {
   const std::string& text = slot.value;
-  if (!slot.is_in_body() || slot.is_number || text.size() < kShortestTypedText || text.size() > kLongestTypedText ||
-      std::ranges::none_of(text, is_letter) || text.find_first_of("{[<") == 0 || text.contains('{') ||
-      suggests_secret(slot.name) || looks_random(text))
-    return 0;
-  return (names_record(slot) || slot.place == Slot::Place::kFileName ? 3 : 0) +
-         (has_word_of(slot.name, kWords) ? 2 : 0) + (text.contains(' ') ? 2 : 0) + (text.contains("://") ? 0 : 1);
+  return slot.place != Slot::Place::kHeader && !slot.is_number && text.size() >= kShortestTypedText &&
+         text.size() <= kLongestTypedText && std::ranges::any_of(text, is_letter) && text.find_first_of("{[<") != 0 &&
+         !text.contains('{') && !is_password(slot) && !looks_random(text);
 }
 
-// Returns the texts of a request that no page has shown before it, with the likeliest first.
-std::vector<Slot> typed_texts(const Visit& visit, std::size_t request) {
-  std::vector<Slot> texts = RequestDraft(visit.exchanges[request]).slots;
-  std::erase_if(texts, [](const Slot& slot) { return likeness_of_typed_text(slot) < 2; });
-  std::ranges::stable_sort(texts, std::greater{}, likeness_of_typed_text);
+int likeness_by_field(const Slot& slot) {
+  static constexpr auto kWords = std::to_array<std::string_view>(
+      {"content", "text", "body", "message", "comment", "description", "note", "notes", "summary", "value"});
+  if (!slot.is_in_body() || suggests_secret(slot.name)) return 0;
+  return (names_record(slot) || slot.place == Slot::Place::kFileName ? kLikenessOfName : 0) +
+         (has_word_of(slot.name, kWords) ? 2 : 0) + (slot.value.contains(' ') ? 2 : 0) +
+         (slot.value.contains("://") ? 0 : 1);
+}
+
+// Returns what the user has searched for after a request.
+std::vector<std::string> later_searches(const Visit& visit, std::size_t request) {
+  static constexpr auto kWords = std::to_array<std::string_view>({"search", "q", "query", "filter", "keywords"});
+  std::vector<std::string> texts;
+  for (const Exchange& later : visit.exchanges | std::views::drop(request + 1) | std::views::take(kMostSearchesTried)) {
+    if (!only_reads(later) || later.body.size() > kLongestTypedText) continue;
+    for (const Slot& slot : RequestDraft(later).slots) {
+      if (slot.place != Slot::Place::kHeader && has_word_of(slot.name, kWords)) texts.push_back(slot.value);
+    }
+  }
+  return texts;
+}
+
+// Returns the texts of a request that no page has shown before it, with the likeliest first. A field's name may say
+// nothing, but the user may search for its text, or the response may call that the name of the record.
+std::vector<TypedText> typed_texts(const Visit& visit, std::size_t request) {
+  const std::vector<std::string> searches = later_searches(visit, request);
+  const nlohmann::json record = parse_exact_json(visit.exchanges[request].response.body);
+  std::vector<TypedText> texts;
+  for (const Slot& slot : RequestDraft(visit.exchanges[request]).slots | std::views::filter(may_be_typed)) {
+    const auto is_called = [&](const char* key) { return record.contains(key) && record[key] == slot.value; };
+    // A URL may as well name a record that exists, unless the response says that it is new.
+    const bool is_name = (is_called("name") || is_called("key")) &&
+                         (slot.is_in_body() || visit.exchanges[request].response.status == kStatusCreated);
+    const int by_field = likeness_by_field(slot);
+    const int likeness =
+        std::max(by_field, is_name ? kLikenessOfName : 0) + (by_field > 0 && contains(searches, slot.value) ? 1 : 0);
+    if (likeness >= 2) texts.emplace_back(slot.value, likeness, is_name || names_record(slot));
+  }
+  std::ranges::stable_sort(texts, std::greater{}, &TypedText::likeness);
   texts.resize(std::min(texts.size(), kMostTextsTried));
   // A preview or a check whether the name is free may repeat what it was asked.
-  std::erase_if(texts, [&](const Slot& text) {
+  std::erase_if(texts, [&](const TypedText& text) {
     return std::ranges::any_of(visit.exchanges | std::views::take(request), [&](const Exchange& earlier) {
       const std::string_view word = first_line(text.value).substr(0, text.value.find_first_of(" :/"));
       return !earlier.may_write() && !earlier.url.contains(word) && times_shown(earlier.response, text.value) > 0;
@@ -124,16 +161,16 @@ void find_write(Visit& visit) {
     if (!only_reads(visit.exchanges[at]) && writes.size() < kMostWritesTried) writes.push_back(at);
   }
   for (const std::size_t write : writes) {
-    const std::vector<Slot> texts = typed_texts(visit, write);
-    const auto shown = std::ranges::find_if(texts, [&](const Slot& text) {
+    const std::vector<TypedText> texts = typed_texts(visit, write);
+    const auto shown = std::ranges::find_if(texts, [&](const TypedText& text) {
       const auto shows_it = [&](const Exchange& later) { return times_shown(later.response, text.value) > 0; };
       return std::ranges::any_of(visit.exchanges | std::views::drop(write), shows_it);
     });
     if (shown == texts.end()) continue;
     visit.write = write;
     visit.mark = shown->value;
-    for (const Slot& text : texts) {
-      if (text.value != visit.mark && names_record(text)) add_once(visit.other_texts, text.value);
+    for (const TypedText& text : texts) {
+      if (text.value != visit.mark && text.names_record) add_once(visit.other_texts, text.value);
     }
     return;
   }

@@ -266,7 +266,7 @@ Status StepSender::keep(const JourneyStep& step, const QueryResult& answer, json
     if (!value) return std::unexpected(std::move(value).error().with_context(fmt::format("cannot keep '{}'", name)));
     // In a URL, an empty one would name the whole collection.
     if (value->is_null() || *value == "")
-      return fail(ErrorCode::kInput, "cannot keep '{}': the response has no such value", name);
+      return fail(ErrorCode::kInput, "the response has no value to keep as '{}'", name);
     kept[name] = std::move(*value);
   }
   values.update(kept);

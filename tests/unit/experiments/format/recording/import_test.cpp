@@ -119,6 +119,52 @@ TEST_F(RecordedVisit, WithASearchCountsTheCopies) {
   EXPECT_THAT(imported_.doubts, IsEmpty());
 }
 
+TEST_F(RecordedVisit, WithAPageOfResultsCountsItsRows) {
+  redirects(posted("/notes", "text=Buy+milk", ""), "/notes/1");
+  got("/notes?all=1&q=Buy+milk", R"(<input value="Buy milk"><h1>Results for Buy milk</h1>
+      <tr><td><a href="edit?id=7"><b>Buy</b> <b>milk</b></a></td></tr>)");
+  const StepSpec write = service().steps.at(0);
+  EXPECT_EQ(write.read_back.at(0).http, "http://shop:8080/notes?all=1&q={unique}");
+  EXPECT_THAT(write.found, HasSubstr(R"(split("<tr"))"));
+  EXPECT_THAT(imported_.doubts, IsEmpty());
+}
+
+TEST_F(RecordedVisit, TakesNoEchoOfItsQueryForAResult) {
+  posted("/notes", "text=Buy+milk", "<p>saved</p>");
+  got("/notes?q=Buy+milk", R"(<h1>Results for Buy milk</h1><tr><td><input value="Buy milk"></td></tr>)");
+  EXPECT_FALSE(service().checks_writes()) << imported_.text;
+}
+
+TEST_F(RecordedVisit, TakesAWordForTypedIfItIsSearchedFor) {
+  posted("/aliases", "state=active&local=walrus", "<p>saved</p>");
+  got("/aliases?state=active&search%5B_%5D=walrus", "<tr><td>walrus</td><td>active</td></tr>");
+  const StepSpec write = service().steps.at(0);
+  EXPECT_THAT(write.form, ElementsAre(Pair("local", "{unique}"), Pair("state", "active")));
+  EXPECT_EQ(write.read_back.at(0).http, "http://shop:8080/aliases?state=active&search%5B_%5D={unique}");
+}
+
+TEST_F(RecordedVisit, GivesEachJourneyAKeyOfItsOwn) {
+  posted("/keys", R"({"key": "walrus", "text": "Buy milk", "type": "plain"})", R"({"key": "walrus", "type": "plain"})");
+  got("/texts?key=walrus", R"({"text": "Buy milk"})");
+  const StepSpec write = service().steps.at(0);
+  EXPECT_EQ(write.body, R"({"key": "{unique}", "text": "{unique}", "type": "plain"})");
+  EXPECT_EQ(write.read_back.at(0).http, "http://shop:8080/texts?key={unique}");
+}
+
+TEST_F(RecordedVisit, RenamesARecordInItsUrlOnlyIfThatIsNew) {
+  nlohmann::json& response = posted("/groups/walrus?v=1", "", R"({"name": "walrus"})")["response"];
+  EXPECT_EQ(service().steps.at(0).http, "http://shop:8080/groups/walrus?v=1");
+  response["status"] = 201;
+  const StepSpec write = service().steps.at(0);
+  EXPECT_EQ(write.http, "http://shop:8080/groups/{unique}?v=1");
+  EXPECT_EQ(write.read_back.at(0).http, write.http);
+}
+
+TEST_F(RecordedVisit, SendsARefererWhereTheBrowserDid) {
+  with_header(got("/new", "<p>form</p>")["request"], "Referer", "http://shop:8080/home?user=7");
+  EXPECT_THAT(service().steps.at(0).headers, Contains(Pair("referer", testing::EndsWith("/"))));
+}
+
 TEST_F(RecordedVisit, WithOnlyAListReadsNothingBackAndSaysSo) {
   redirects(posted("/notes", "text=Buy+milk", ""), "/notes");
   got("/notes", "<li>Buy milk</li>");
