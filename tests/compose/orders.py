@@ -1,6 +1,6 @@
 """Orders in Redis, beside a task that polls it. usage: orders.py flawed|sound|exits.
 
-All but `exits` repeat a write after an error. Only the write of `sound` is safe to repeat.
+All but `exits` repeat a write after an error. Only the write of `sound` is safe to repeat, and it comes twice.
 """
 
 import os
@@ -20,6 +20,8 @@ def place(order: str) -> None:
     """Check the stock, and store the order."""
     CACHE.get("stock")
     if KIND == "sound":
+        CACHE.set(order, 1)
+        CACHE.get("stock")  # it follows a SET, and so does the first request of the next order
         CACHE.set(order, 1)
     else:
         CACHE.incr(order)

@@ -30,6 +30,7 @@ constexpr Nanos kIdleTime = milliseconds(1200);
 // A worker may talk to the store only after the response. Background traffic may never pause.
 constexpr Nanos kQuietInLearning = milliseconds(250), kQuietAfterJourney = milliseconds(25), kLongestTail = seconds(1);
 constexpr Nanos kLongestSilence = kExtraTimeOfTurn - seconds(2);
+constexpr Nanos kPauseOfLooks = milliseconds(100);  // at the socket of a client in silence
 constexpr Nanos kPauseAfterFailure = milliseconds(200);
 // A client reports each turn, unless it has died.
 constexpr Nanos kLongestTurn = std::chrono::minutes(5);
@@ -127,7 +128,7 @@ class Cutter {
   Result<Journey> take_journey(const std::optional<CutChoice>& choice, Nanos tail) {
     Journey journey;
     const MonoTime began = run_.clock.now();
-    MonoTime latest = began;
+    MonoTime latest = began, looked = began;
     std::optional<MonoTime> ended;
     bool is_cut = false;  // a connection waits for its reset
     if (!choice) (void)gate_.take();
@@ -140,11 +141,13 @@ class Cutter {
       for (const SeenMessage& message : gate_.take()) {
         journey.messages.push_back(message);
         latest = now;
-        has_stopped_waiting |=
-            is_cut && message.kind == SeenMessage::Kind::kClose && message.client == journey.lost->client;
         if (!choice || !message.is_hit || (message.kind == SeenMessage::Kind::kReply) != choice->loses_reply) continue;
         journey.lost = message;
         is_cut = true;
+      }
+      if (is_cut && choice->is_silent && now >= looked + kPauseOfLooks) {
+        looked = now;
+        has_stopped_waiting |= has_given_up(journey.lost->client);
       }
       journey.has_outwaited_silence |= is_cut && now >= journey.lost->at + kLongestSilence;
       if (is_cut && (!choice->is_silent || has_stopped_waiting || journey.has_outwaited_silence)) {
@@ -172,10 +175,16 @@ class Cutter {
     }
   }
 
-  [[nodiscard]] std::string node_at(const IpAddress& address) const {
+  [[nodiscard]] const Node* node_at(const IpAddress& address) const {
     const auto has_it = [&](const Node& node) { return contains(node.addresses, IpPrefix::host(address)); };
     const auto found = std::ranges::find_if(run_.cluster.nodes, has_it);
-    return found == run_.cluster.nodes.end() ? "" : found->name;
+    return found == run_.cluster.nodes.end() ? nullptr : &*found;
+  }
+
+  // A client whose sockets cannot be seen gets the longest silence.
+  [[nodiscard]] bool has_given_up(const Flow::End& client) const {
+    const Node* const caller = node_at(client.address);
+    return caller != nullptr && !gate_.is_kept_open(*caller, client).value_or(true);
   }
 
   Status cut(JourneyExchanges& learned, const CutChoice& choice) {
@@ -216,7 +225,7 @@ class Cutter {
       if (journey->has_outwaited_silence) without_timeout_.insert(hit->client.address);
       made.outcome = journey->lost && learned.has_hit(exchange, seen) ? CutOutcome::kLanded : CutOutcome::kStray;
       made.words = words_of_request(hit->head);
-      made.caller = node_at(hit->client.address);
+      if (const Node* const caller = node_at(hit->client.address)) made.caller = caller->name;
       made.has_stopped = !is_serving;
       made.watched_until = run_.clock.now();
       record(made, journey->failure);

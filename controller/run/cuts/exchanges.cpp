@@ -49,7 +49,7 @@ SeenExchanges exchanges_in(std::span<const SeenMessage> messages) {
       exchanges[*previous].has_reply = true;
       exchanges[*previous].is_hit |= message.is_hit;
     }
-    if (message.kind == SeenMessage::Kind::kClose || (is_reply && previous)) continue;
+    if (is_reply && previous) continue;
     latest[message.client] = exchanges.size();
     exchanges.push_back(
         {message.head, message.client, message.at - messages.front().at, previous, is_reply, message.is_hit, is_reply});

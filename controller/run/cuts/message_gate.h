@@ -15,6 +15,8 @@
 
 namespace zq {
 
+struct Node;
+
 // The first bytes of a request, padded with zeros. They may have secrets, and stay in memory.
 using MessageHead = std::array<std::uint8_t, 128>;
 
@@ -31,14 +33,14 @@ struct MessagePattern {
 
 struct MessageAim {
   MessagePattern request = {};
-  MessagePattern previous = {};  // the request before it on the same connection
+  MessagePattern previous = {};  // the request before it on the same connection, since the aim was set
   std::uint32_t passes = 0;      // so many that match go through first
   bool loses_reply = false;
   bool is_delivery = false;  // it hits the next data of the store on a connection whose last request matches
 };
 
 struct SeenMessage {
-  enum class Kind { kRequest, kReply, kClose };  // the last says that the client has given the connection up
+  enum class Kind { kRequest, kReply };
 
   Kind kind = Kind::kRequest;
   MonoTime at = {};
@@ -56,6 +58,9 @@ class MessageGate {
   virtual void aim(const std::optional<MessageAim>& aim) = 0;
   // Returns what has passed or was dropped since the last call, in order.
   [[nodiscard]] virtual std::vector<SeenMessage> take() = 0;
+  // Returns whether the client still waits on the connection. Its FIN does not show that, as it queues behind the data
+  // that the store has not acknowledged.
+  virtual Result<bool> is_kept_open(const Node& caller, const Flow::End& client) = 0;
   // Ends the store's side of a connection, and sends its client a reset.
   virtual Status reset(const Flow::End& client) = 0;
 };

@@ -25,11 +25,12 @@ struct zq_message_pattern {
 // See MessageAim.
 struct zq_message_aim {
   struct zq_message_pattern request, previous;
+  __u64 since_ns;  // when it was set
   __u32 passes, loses_reply, is_delivery, is_armed;
 };
 
 // See SeenMessage, which has the kinds in the same order.
-enum { ZQ_MESSAGE_REQUEST, ZQ_MESSAGE_REPLY, ZQ_MESSAGE_CLOSE };
+enum { ZQ_MESSAGE_REQUEST, ZQ_MESSAGE_REPLY };
 struct zq_message {
   struct zq_message_head head;
   __u64 at_ns;

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cerrno>
 
+#include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "controller/platforms/compose/failover/copied_nodes.h"
 #include "controller/platforms/compose/failover/failover_shared.h"
@@ -49,14 +50,26 @@ class MessageGateInCopy final : public MessageGate {
     zq_message_aim& aim = program_->bss->aim;
     std::atomic_ref(aim.is_armed) = 0;
     if (!wanted) return;
-    aim = {pattern_for_map(wanted->request), pattern_for_map(wanted->previous), wanted->passes,
-           wanted->loses_reply ? 1U : 0U,    wanted->is_delivery ? 1U : 0U,     0};
+    aim = {.request = pattern_for_map(wanted->request),
+           .previous = pattern_for_map(wanted->previous),
+           .since_ns = static_cast<std::uint64_t>(to_ns(mono_now())),
+           .passes = wanted->passes,
+           .loses_reply = wanted->loses_reply ? 1U : 0U,
+           .is_delivery = wanted->is_delivery ? 1U : 0U,
+           .is_armed = 0};
     std::atomic_ref(aim.is_armed) = 1;
   }
 
   std::vector<SeenMessage> take() override {
     (void)ring_buffer__consume(messages_.get());
     return std::exchange(seen_, {});
+  }
+
+  Result<bool> is_kept_open(const Node& caller, const Flow::End& client) override {
+    ZQ_TRY(const auto sockets, nodes_.sockets_of(caller, [&](const KernelSocket& socket) {
+      return socket.flow.first == client && socket.state == KernelSocket::State::kEstablished;
+    }));
+    return !sockets.empty();
   }
 
   Status reset(const Flow::End& client) override {

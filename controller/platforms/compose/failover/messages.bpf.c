@@ -4,7 +4,7 @@
 #include "controller/platforms/compose/sandbox/helpers.bpf.h"
 
 enum { ZQ_DROP, ZQ_PASS };
-enum { ZQ_FIN = 1, ZQ_SYN = 2, ZQ_RST = 4 };
+enum { ZQ_SYN = 2, ZQ_RST = 4 };
 enum { ZQ_OPEN, ZQ_LOSES_REPLY, ZQ_CUT };
 // Data after such a pause is a new message, also if the other end has sent nothing in between.
 #define ZQ_PAUSE_NS 20000000ULL
@@ -108,13 +108,15 @@ int zq_from_client(struct __sk_buff* skb) {
   bpf_map_update_elem(&connections, &segment.client, &new_connection, segment.flags & ZQ_SYN ? BPF_ANY : BPF_NOEXIST);
   struct zq_conversation* connection = bpf_map_lookup_elem(&connections, &segment.client);
   if (!connection) return ZQ_PASS;
-  if (connection->state == ZQ_CUT && segment.flags & (ZQ_FIN | ZQ_RST)) report(&message, &segment, ZQ_MESSAGE_CLOSE);
   if (connection->state == ZQ_CUT) return ZQ_DROP;
   const bool is_repeated = connection->has_sent && (__s32)(segment.sequence - connection->next_sequence) < 0;
   if (segment.size == 0 || is_repeated) return ZQ_PASS;
 
   const __u64 now = bpf_ktime_get_ns();
   const bool continues = connection->awaits_reply && now - connection->sent_ns < ZQ_PAUSE_NS;
+  // The last request of an earlier journey precedes nothing in this one.
+  if (!continues && connection->sent_ns < aim.since_ns && connection->received_ns < aim.since_ns)
+    connection->previous = new_connection.previous;
   connection->next_sequence = segment.sequence + segment.size;
   connection->sent_ns = now;
   connection->has_sent = connection->awaits_reply = true;
