@@ -39,9 +39,11 @@ std::string_view text_after(std::string_view text, std::string_view skipped) {
   return text.substr(std::min(text.find_first_not_of(skipped), text.size()));
 }
 
+// A token against forged requests vouches for a URL too.
 bool may_sign_url(std::string_view parameter) {
   const std::string name = lower_case(parameter);
-  return name == "key" || name.ends_with("-key") || name == "sig" || name.ends_with("signature");
+  return name == "key" || name.ends_with("-key") || name == "sig" || name.ends_with("signature") ||
+         name.ends_with("csrf") || name.ends_with("xsrf");
 }
 
 std::string_view without_scheme(std::string_view value) {

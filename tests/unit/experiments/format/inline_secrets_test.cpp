@@ -159,7 +159,7 @@ TEST(InlineSecrets, MakeEachKindOfFileUnreadableWithoutBeingQuoted) {
 }
 
 TEST(InlineSecrets, SignaturesOfUrlsAreMaskedButNotRefused) {
-  for (const std::string name : {"sig", "key", "Signature", "X-Amz-Signature", "subscription-key"}) {
+  for (const std::string name : {"sig", "key", "Signature", "X-Amz-Signature", "subscription-key", "_xsrf"}) {
     const std::string url = "http://h/?" + name, logged = "GET /?a=1&" + name;
     EXPECT_TRUE(find_inline_secrets(url + "=x").empty());
     EXPECT_EQ(redact_inline(url + "=x&a=1", /*only_urls=*/true), url + "=[redacted]&a=1");
