@@ -173,10 +173,11 @@ class ProjectSecrets {
       found.emplace(value);
     }
     // A program may print only a part, such as what follows "base64:".
-    const std::vector<std::string_view> servers = parts_between(is_url ? servers_of_url(value) : "", ",:");
+    std::vector<std::string_view> open = parts_between(is_url ? servers_of_url(value) : "", ",:");
+    if (is_url) open.append_range(parts_between(value.substr(0, value.find("://")), ":"));  // "postgresql+psycopg2"
     for (const std::string_view part : parts) {
       for (const std::string_view piece : parts_between(part, is_compound ? "/" : "")) {
-        if (piece.size() < kShortestSecretPart || piece == value || contains(servers, piece) ||
+        if (piece.size() < kShortestSecretPart || piece == value || contains(open, piece) ||
             is_readable(piece, WordForm::kNumbered) || is_folder(value))
           continue;
         found.emplace(piece);

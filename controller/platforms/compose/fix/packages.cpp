@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <ranges>
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
@@ -23,6 +24,7 @@ constexpr std::size_t kLargestJarDirectory = 8 << 20;  // the names of an archiv
 struct FoundPackage {
   std::string version;
   bool is_loaded = false;
+  std::ptrdiff_t place_in_path = 0;  // packages of different names may provide one Python module
 };
 
 // The text comes from the container, and goes to the terminal.
@@ -166,7 +168,7 @@ class PackageSearch {
   }
 
   [[nodiscard]] std::optional<FoundPackage> find_in_python(const std::string& name) const {
-    for (const FilePath& folder : python_folders_) {
+    for (const auto& [place, folder] : std::views::enumerate(python_folders_)) {
       for (const FilePath entry : process_.names_in(folder)) {
         const std::string stem = entry.stem();
         const std::size_t dash = stem.find('-');
@@ -176,7 +178,7 @@ class PackageSearch {
         const auto is_its_module = [&](const FilePath& file) {
           return contains(file, FilePath(name)) || contains(file, FilePath(name + ".libs"));
         };
-        return FoundPackage{version_at_start(split(stem, '-')[1]), std::ranges::any_of(used_, is_its_module)};
+        return FoundPackage{version_at_start(split(stem, '-')[1]), std::ranges::any_of(used_, is_its_module), place};
       }
     }
     return std::nullopt;
@@ -195,13 +197,14 @@ std::vector<UsedLibrary> libraries_of_process(const ProcessFiles& process, std::
   const PackageSearch search(process);
   std::vector<UsedLibrary> libraries;
   for (const LibrarySpec& library : known) {
+    std::optional<FoundPackage> best;
     for (const PackageName& package : library.packages) {
       const std::optional<FoundPackage> found = search.find(package);
-      if (!found) continue;
-      libraries.push_back(
-          {.node = {}, .service = {}, .version = found->version, .is_loaded = found->is_loaded, .spec = library});
-      break;
+      if (found && (!best || found->place_in_path < best->place_in_path)) best = found;
     }
+    if (best)
+      libraries.push_back(
+          {.node = {}, .service = {}, .version = best->version, .is_loaded = best->is_loaded, .spec = library});
   }
   return libraries;
 }

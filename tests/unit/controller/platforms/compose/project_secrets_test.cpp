@@ -30,6 +30,7 @@ TEST(SecretsOfProject, AreFoundWhateverTheirName) {
 TEST(SecretsOfProject, AreTakenOutOfUrlsAndDsns) {
   const std::map<std::string, std::string> secret_by_value{
       {"postgres://shop:sun%40shine@db:5432/shop", "sun@shine"},
+      {"db+psycopg2://shop:sunshine@db/shop", "sunshine"},
       {"redis://:sunshine@cache-7f3a9.internal:6379/0", "sunshine"},
       {"amqp://u:in$$a-url@kafka1", "in$a-url"},
       {"mysql://app:Blue?Horse@db:3306/shop", "Blue?Horse"},

@@ -76,6 +76,13 @@ TEST_F(ProcessInContainer, HasThePythonPackagesBesideItsCompiledModules) {
   EXPECT_THAT(found(), ElementsAre("asyncpg 0.29.0", "libpq  loaded", "psycopg 2.9.9 loaded", "sqlalchemy 2.0.30"));
 }
 
+TEST_F(ProcessInContainer, HasThePythonPackageThatComesFirstOnItsPath) {
+  runs("/usr/bin/python3.11", "/venv/bin/python\0app.py"s);
+  has("/venv/lib/python3.11/site-packages/psycopg2_binary-2.9.13.dist-info/METADATA");
+  has("/usr/lib/python3/dist-packages/psycopg2-2.9.5.egg-info");
+  EXPECT_THAT(found(), ElementsAre("psycopg 2.9.13"));
+}
+
 TEST_F(ProcessInContainer, HasThePythonPackagesOfItsEnvironmentWithoutAnyCompiledModule) {
   runs("/usr/bin/python3.11", "/venv/bin/python\0app.py"s);
   has("/venv/lib/python3.11/site-packages/redis-4.3.4.egg-info");
