@@ -147,7 +147,7 @@ class Cutter {
       }
       if (is_cut && choice->is_silent && now >= looked + kPauseOfLooks) {
         looked = now;
-        has_stopped_waiting |= has_given_up(journey.lost->client);
+        has_stopped_waiting |= has_left(journey.lost->client);
       }
       journey.has_outwaited_silence |= is_cut && now >= journey.lost->at + kLongestSilence;
       if (is_cut && (!choice->is_silent || has_stopped_waiting || journey.has_outwaited_silence)) {
@@ -182,7 +182,7 @@ class Cutter {
   }
 
   // A client whose sockets cannot be seen gets the longest silence.
-  [[nodiscard]] bool has_given_up(const Flow::End& client) const {
+  [[nodiscard]] bool has_left(const Flow::End& client) const {
     const Node* const caller = node_at(client.address);
     return caller != nullptr && !gate_.is_kept_open(*caller, client).value_or(true);
   }
