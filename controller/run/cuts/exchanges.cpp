@@ -112,6 +112,16 @@ std::vector<std::optional<std::size_t>> JourneyExchanges::counterparts(const See
     positions[exchange] = at;
     is_taken[at] = true;
   }
+  // The COMMITs of a request and of a worker come in either order, so equal ones go by what they follow, if they can.
+  for (const auto& [learned, position] : std::views::zip(exchanges_, positions)) {
+    const std::optional<std::size_t>& previous = learned.example.previous;
+    if (!position || !previous || !positions[*previous]) continue;
+    const auto follower = std::ranges::find(journey, positions[*previous], &SeenExchange::previous);
+    if (follower == journey.end() || follower->head != journey[*position].head) continue;
+    const std::optional<std::size_t> better = static_cast<std::size_t>(follower - journey.begin());
+    if (const auto other = std::ranges::find(positions, better); other != positions.end()) *other = position;
+    position = better;
+  }
   return positions;
 }
 

@@ -108,6 +108,17 @@ TEST(JourneyExchanges, KnowWhenTheHitWasThatOfABackgroundTask) {
   EXPECT_FALSE(learned.has_hit(2, aimed)) << "it has not followed a COMMIT";
 }
 
+TEST(JourneyExchanges, TellTheCommitOfAWorkerFromThatOfTheRequestInEitherOrder) {
+  const SeenExchanges worker_first =
+      requests_on({{1, "delete from outbox"}, {1, "COMMIT"}, {2, "INSERT INTO orders"}, {2, "COMMIT"}});
+  SeenExchanges worker_last =
+      requests_on({{2, "INSERT INTO orders"}, {2, "COMMIT"}, {1, "delete from outbox"}, {1, "COMMIT"}});
+  const JourneyExchanges learned({}, std::vector{worker_first, worker_last});
+  EXPECT_EQ(hit_with(learned.aim_at(3, true), worker_last), 1U);
+  EXPECT_TRUE(learned.has_hit(3, worker_last));
+  EXPECT_FALSE(learned.has_hit(1, worker_last));
+}
+
 TEST(JourneyExchanges, AreToldApartByTheirLengthsUnderTls) {
   const auto journey = [](char noise) {
     return requests_on(
