@@ -174,7 +174,8 @@ class ProjectSecrets {
     }
     // A program may print only a part, such as what follows "base64:".
     std::vector<std::string_view> open = parts_between(is_url ? servers_of_url(value) : "", ",:");
-    if (is_url) open.append_range(parts_between(value.substr(0, value.find("://")), ":"));  // "postgresql+psycopg2"
+    const std::string_view start = value.substr(0, value.find("://"));
+    if (is_url) open.push_back(start.substr(start.rfind(':') + 1));  // a scheme such as "postgresql+psycopg2"
     for (const std::string_view part : parts) {
       for (const std::string_view piece : parts_between(part, is_compound ? "/" : "")) {
         if (piece.size() < kShortestSecretPart || piece == value || contains(open, piece) ||
