@@ -40,9 +40,13 @@ option(ZQ_FUZZ "Build the fuzzers; needs clang" OFF)
 find_program(CCACHE ccache)
 if(CCACHE)
   # Paths relative to the checkout, so that every checkout on a machine shares one cache. The sloppiness is what
-  # ccache's manual requires for precompiled headers.
+  # ccache's manual requires for precompiled headers. ccache cannot tell which compiler `c++` is. It would precompile
+  # the headers again in each checkout, and since g++ never writes the same bytes twice, every unit after them too.
+  string(REPLACE GNU gcc compiler_type ${CMAKE_CXX_COMPILER_ID})
+  string(TOLOWER ${compiler_type} compiler_type)
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-                                  CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+                                  CCACHE_COMPILERTYPE=${compiler_type} CCACHE_SLOPPINESS=pch_defines,time_macros
+                                  ${CCACHE})
   add_compile_options("$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
 find_program(MOLD mold)
