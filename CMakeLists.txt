@@ -35,7 +35,7 @@ string(REGEX MATCH "^GNU 16\\..* x86_64$" tested_compiler
        "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}")
 string(COMPARE NOTEQUAL "${tested_compiler}" "" tested_compiler)
 option(ZQ_WERROR "Warnings are errors" ${tested_compiler})
-option(ZQ_FUZZ "Build the fuzzers; needs clang" OFF)
+option(ZQ_FUZZ "Build the fuzzers; needs clang's libFuzzer" OFF)
 
 find_program(CCACHE ccache)
 if(CCACHE)

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [units, lint, clusters, systems, kubernetes, crashes, vm, packages, machines, release, sanitizers, races, fuzz]
+        part: [lint, clusters, systems, kubernetes, crashes, vm, packages, machines, release, sanitizers, races, fuzz]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
@@ -34,6 +34,16 @@ jobs:
           path: |
             build/*.log
             build/unstable
+
+  # README's two commands, with the quick build that CI leaves out.
+  readme:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: .ci/in-debian sh -ec "scripts/demo; scripts/test"
 
   # Fills the table of the DC/OS guide, and repeats some of its runs. It fails on a result without explanation.
   guide:
