@@ -164,9 +164,12 @@ class JourneyDriver : public RequestDriver {
       note_exchange(end.step.name(), end);
       const bool is_final =
           end.failure != nullptr && end.failure->outcome != Observation::FAILED && end.step.within_ms() == 0;
-      // Turns are about single messages, and not about whether sessions outlive a restart.
+      user->has_been_served |= end.failure == nullptr && !end.step.once() && &end.step == route_.each.back();
+      // Only a session that has worked can show that the service forgets sessions. WordPress, for one, drops logins
+      // that come at the same time. Turns are about single messages, and not about sessions.
+      const bool must_last = user->has_been_served && !service_.has_turn();
       const bool logs_in_again =
-          is_final && (service_.journey().new_login() || (service_.has_turn() && is_rejection(*end.failure)));
+          is_final && (service_.journey().new_login() || (!must_last && is_rejection(*end.failure)));
       if (logs_in_again && number && sessions_[*number].get() == user) sessions_[*number].reset();
     };
     return std::make_unique<RunningJourney>(sender_, route_, std::move(session), values, on_step);

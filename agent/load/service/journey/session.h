@@ -31,6 +31,7 @@ struct UserSession {
   nlohmann::json values = nlohmann::json::object();  // those that its `once` steps have kept
   std::size_t steps_done = 0;                        // of those steps
   bool is_starting = false;                          // a journey is running them
+  bool has_been_served = false;                      // a whole journey has shown that its login works
   std::shared_ptr<MessageStream> stream;
   std::optional<ClientProgram> program;
   bool is_program_busy = false;

@@ -127,6 +127,16 @@ TEST_F(Logins, ThatAreForgottenKeepFailingUnlessANewOneIsAllowed) {
   }
 }
 
+TEST_F(Logins, ThatHaveNeverWorkedAreRepeated) {
+  zonequake::Query query = client_for(kAccount, server_.url(""));
+  query.mutable_service()->set_fresh_rate(0);
+  first_valid_ = 1;
+  DrivenClient client(query);
+  ASSERT_TRUE(client.run_until([&] { return client.ok >= 40; }));
+  EXPECT_EQ(client.failed, 1U);
+  EXPECT_EQ(issued_, 3);
+}
+
 TEST_F(Logins, ShowInATrialWithoutTheirSecrets) {
   zonequake::Query query = client_for(kAccount, server_.url(""));
   query.mutable_service()->set_is_trial(true);
