@@ -244,8 +244,12 @@ std::string describe_longest_time(const SurvivePlan& plan, std::size_t at_once) 
   const auto runs = static_cast<std::size_t>(plan.repeat * std::ranges::count(plan.steps, "", &SurviveStep::why_not));
   const std::size_t rounds = (runs + at_once - 1) / at_once;
   const auto minutes = std::chrono::ceil<std::chrono::minutes>(plan.longest * rounds / runs).count();
-  return fmt::format("{}{}: up to {} min, plus starts and repeats.", plural(runs, "run"),
-                     at_once > 1 ? fmt::format(", {} at a time", at_once) : "", minutes);
+  const bool cuts_all = std::ranges::any_of(plan.steps, [](const SurviveStep& step) {
+    return step.why_not.empty() && step.experiment.cuts && !step.experiment.cuts->only;
+  });
+  return fmt::format("{}{}: up to {} min, plus starts and repeats.{}", plural(runs, "run"),
+                     at_once > 1 ? fmt::format(", {} at a time", at_once) : "", minutes,
+                     cuts_all ? "\nLost messages add about eight journeys for each exchange with a store." : "");
 }
 
 SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) {

@@ -32,6 +32,7 @@ constexpr Nanos kQuietInLearning = milliseconds(250), kQuietAfterJourney = milli
 constexpr Nanos kLongestSilence = kExtraTimeOfTurn - seconds(2);
 constexpr Nanos kPauseOfLooks = milliseconds(100);  // at the socket of a client in silence
 constexpr Nanos kPauseAfterFailure = milliseconds(200);
+constexpr Nanos kPauseOfEstimates = seconds(30);
 // A client reports each turn, unless it has died.
 constexpr Nanos kLongestTurn = std::chrono::minutes(5);
 
@@ -76,11 +77,7 @@ class Cutter {
       return fail(ErrorCode::kInput, "cannot lose the request of exchange {}: it has only a reply", only->exchange);
     run_.listener.step(
         fmt::format("a journey of {} has {} with {}", service.name, plural(learned.size(), "exchange"), store));
-    for (const CutChoice& choice : only ? std::vector{*only} : all_choices(learned)) {
-      ZQ_RETURN_IF_ERROR(cut(learned, choice));
-      if (has_stopped()) break;
-    }
-    return {};
+    return cut_each(learned, only ? std::vector{*only} : all_choices(learned));
   }
 
   [[nodiscard]] bool has_stopped() const { return !cuts_.empty() && cuts_.back().has_stopped; }
@@ -99,6 +96,21 @@ class Cutter {
       }
     }
     return choices;
+  }
+
+  Status cut_each(JourneyExchanges& learned, const std::vector<CutChoice>& choices) {
+    const MonoTime began = run_.clock.now();
+    MonoTime told = began;
+    for (std::size_t done = 0; done < choices.size() && !has_stopped(); ++done) {
+      if (const MonoTime now = run_.clock.now(); done > 0 && now - told >= kPauseOfEstimates) {
+        told = now;
+        const auto left = std::chrono::ceil<std::chrono::minutes>((now - began) / done * (choices.size() - done));
+        run_.listener.step(fmt::format("{} of {} cuts are done; at this pace, the others take {} min", done,
+                                       choices.size(), left.count()));
+      }
+      ZQ_RETURN_IF_ERROR(cut(learned, choices[done]));
+    }
+    return {};
   }
 
   void give_turn(const std::string& service) {
@@ -273,12 +285,12 @@ Status cut_messages(const RunContext& run, Watch& watch, const Plan& plan) {
   ZQ_TRY(const FailoverMeans* const means, failover_means(run.cluster, run.platforms));
   ZQ_TRY(const std::unique_ptr<MessageGate> gate, means->open_gate(run.cluster, *store));
   Cutter cutter(run, watch, *gate);
-  ZQ_RETURN_IF_ERROR(cutter.listen_idly(plan));
+  Status status = cutter.listen_idly(plan);
   for (const PlannedService& service : plan.services) {
-    if (service.checks_writes && !cutter.has_stopped()) ZQ_RETURN_IF_ERROR(cutter.cut_journey(service));
+    if (status && service.checks_writes && !cutter.has_stopped()) status = cutter.cut_journey(service);
   }
-  run.recorder.put_cuts(cutter.cuts());
-  return {};
+  run.recorder.put_cuts(cutter.cuts());  // also those of a run that was stopped
+  return status;
 }
 
 }  // namespace zq
