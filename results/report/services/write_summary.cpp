@@ -99,8 +99,7 @@ std::vector<std::string> describe_acceptance(const std::vector<PlacedWrite>& wri
                                                  : grouped(group.size()) + " of them were";
     std::string text =
         fmt::format("{} accepted {} {}", who, from == until ? from : from + " to " + until, first->period);
-    text += zones.empty() ? ", at an entry point that hides the zone"
-                          : ", through zone " + join_and({zones.begin(), zones.end()});
+    if (!zones.empty()) text += ", through zone " + join_and({zones.begin(), zones.end()});
     if (!first->leaders.empty()) text += ", while " + first->leaders;
     sentences.push_back(std::move(text));
   }
