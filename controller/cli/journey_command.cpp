@@ -115,6 +115,19 @@ std::string problem_of_journey(const ServiceReport& report) {
   return "the write was not removed" + (why.empty() ? "" : ": " + why);
 }
 
+// A write with a fixed name works only once, and then fails every run. Only a copy can take a second write unasked.
+Result<ServiceReport> try_service(const Cluster& cluster, const ClusterTarget* target, const ServiceSpec& service) {
+  ZQ_TRY(ServiceReport first, run_once_started(cluster, target, service));
+  if (target == nullptr || !target->is_replaceable() || service.steps.empty() || !problem_of_journey(first).empty())
+    return first;
+  ZQ_TRY(ServiceReport second, run_one_journey(cluster, target->testbed(), service));
+  if (second.failures().empty()) return first;
+  second.mutable_failures(0)->set_detail(fmt::format(
+      "the journey worked once, but the second time {}; if it creates something, put {{unique}} into its name",
+      problem_of_journey(second)));
+  return second;
+}
+
 std::string shown_text(const std::string& text) { return to_plain_text(redact_line(text)); }
 
 void print_quoted(const char* mark, const std::string& text, std::size_t most_lines) {
@@ -218,8 +231,7 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
         error.message += "; its test write may stay, with a value that begins with zonequake";
       return error;
     };
-    ZQ_TRY(const ServiceReport report,
-           run_once_started(cluster, target.get(), service).transform_error(with_leftovers));
+    ZQ_TRY(const ServiceReport report, try_service(cluster, target.get(), service).transform_error(with_leftovers));
     all_work = all_work && problem_of_journey(report).empty();
     all.push_back(journey_json(service, report));
     if (!arguments.json) print_journey(service, report);
