@@ -47,11 +47,11 @@ name  = "recovery"
 lasts = "recover_max + {after:.0f}s"
 {until})toml";
 
-// The cuts follow the last phase, which lasts until it has had enough requests.
+// The cuts follow the last phase, which is judged like any other.
 constexpr const char* kBeforeCuts = R"toml(
 [[phase]]
 name  = "recovery"
-lasts = "1s"
+lasts = "{:.0f}s"
 )toml";
 
 const std::string& place_of_node(const Node& node, const SurviveSpec& spec) {
@@ -292,7 +292,12 @@ class StepWriter {
     ZoneFaultFrame frame = frame_of(step, "", "", 0);
     frame.values.merge(each.values());
     const std::optional<CutChoice>& only = spec_.failover->cut;
-    frame.after = (only ? fmt::format("cuts.only = \"{}\"\n", only->to_string()) : "") + kBeforeCuts;
+    // A run prolongs its last phase for a few missing requests, so this needs none to spare.
+    double seconds = 1;
+    for (const PlannedService& service : plan_services(cluster_, {}))
+      seconds = std::max(seconds, static_cast<double>(requests_needed(service.objective)) / service.rate());
+    frame.after =
+        (only ? fmt::format("cuts.only = \"{}\"\n", only->to_string()) : "") + fmt::format(kBeforeCuts, seconds);
     ZQ_TRY(step.experiment, each.fault.experiment(frame));
     step.experiment.path = spec_.name_for(step) + ".toml";
     return {};

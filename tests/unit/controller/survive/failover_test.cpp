@@ -137,6 +137,14 @@ TEST_F(FailoverSteps, BeginTheTimeToRecoverWhenTheOldAnswerHasExpired) {
   }
 }
 
+TEST_F(FailoverSteps, CutMessagesOnlyAfterEnoughRequestsForAVerdict) {
+  ServiceSpec& service = cluster_.services.at(0);
+  service.steps.emplace_back().unique = {".body.id"};
+  service.rate = 1;
+  const Plan plan = plan_offline(steps({}, "lost-message").value().at(0).experiment, cluster_, {}).value().plan;
+  EXPECT_EQ(plan.phases.back().until - plan.phases.back().from, 50s);
+}
+
 TEST_F(FailoverSteps, OfAManagedStoreComeWithTheLossOfItsZone) {
   const std::string zone = cluster_.find_node("db-1")->zone;
   SurviveSpec spec{.faults = {"isolate", "lossy"}, .managed = {{"db", ""}}};
