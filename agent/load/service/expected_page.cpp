@@ -56,12 +56,12 @@ bool has_any_word(const std::string& text, std::span<const std::string_view> wor
   return std::ranges::any_of(split(letters, ' '), [&](std::string_view word) { return contains(words, word); });
 }
 
+}  // namespace
+
 bool has_password_field(std::string_view body) {
   return std::ranges::any_of(std::array{"type=\"password\"", "type='password'", "type=password"},
                              [&](const char* field) { return body.find(field) != std::string_view::npos; });
 }
-
-}  // namespace
 
 BodyKind kind_of_body(std::string_view body) {
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";

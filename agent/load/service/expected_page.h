@@ -25,6 +25,7 @@ enum class PageMatch {
 // error.
 enum class BodyKind { kEmpty, kJson, kMarkup, kOther };
 [[nodiscard]] BodyKind kind_of_body(std::string_view body);
+[[nodiscard]] bool has_password_field(std::string_view body);
 
 // Returns the URL for people to read. It ends with "..." where an ID, a token or a parameter would begin.
 [[nodiscard]] std::string name_of_page(const Url& url);

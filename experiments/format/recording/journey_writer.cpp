@@ -557,7 +557,10 @@ class JourneyWriter {
         fmt::format("\n[[service]]\nname = \"{}\"\nbase = {}  # --base replaces it\n", name_, toml_string(visit_.base));
     if (std::ranges::any_of(visit_.exchanges, &Exchange::is_unverified)) text += "tls_verify = false\n";
     if (visit_.has_responses) text += "timeout = \"3s\"  # of each step\nrate = 5  # journeys a second\n";
-    if (visit_.login) text += "new_sessions = \"10%\"  # a login takes much CPU\n";
+    if (visit_.login) {
+      text += "new_sessions = \"10%\"  # a login takes much CPU\n";
+      text += "new_login = true  # all sessions share one account, so a login may end an older one\n";
+    }
     for (const std::string& name : secrets_ | std::views::values)
       text += fmt::format("secrets.{} = \"{}\"\n", name, reference_of(name));
     std::vector<std::string> names;

@@ -64,6 +64,15 @@ QueryResult failure_of(const Error& error, const QueryResult& answer) {
           .cause = ServiceReport::RESPONSE};
 }
 
+// Returns whether the response to a step of the journey is the page on which its session has logged in.
+bool shows_login_again(const zonequake::Journey& journey, const JourneyStep& step, const QueryResult& answer) {
+  if (step.once() || answer.final_url.empty() || !has_password_field(answer.body)) return false;
+  const std::string path = parse_url(answer.final_url).path;
+  return std::ranges::any_of(journey.steps(), [&](const JourneyStep& login) {
+    return login.once() && parse_url(login.http().url()).path == path;
+  });
+}
+
 // Waits until the stream is open, sends a text, and waits for a message. The last two are optional.
 class MessageStep : public Attempt {
  public:
@@ -296,7 +305,13 @@ std::optional<QueryResult> StepSender::check(const JourneyStep& step, const Quer
     }
   }
   if (const auto page = pages_.find(step.name()); page != pages_.end()) {
-    if (const auto flaw = flaw_of_page(page->second, step.http(), answer, state_.is_baseline)) {
+    // The baseline must not learn that page, or a write that ends there would count as acknowledged.
+    const std::optional<RequestFlaw> flaw =
+        shows_login_again(query_.service().journey(), step, answer)
+            ? RequestFlaw{"answered with the login page; if users then log in again, set `new_login`",
+                          ServiceReport::PAGE}
+            : flaw_of_page(page->second, step.http(), answer, state_.is_baseline);
+    if (flaw) {
       QueryResult failure = refuse(flaw->detail);
       failure.cause = flaw->cause;
       return failure;

@@ -365,6 +365,18 @@ TEST(Journeys, GiveEachStepItsOwnTimeout) {
   EXPECT_EQ(DrivenClient(query).await(ServiceReport::TIMEOUT).step(), "brief");
 }
 
+TEST(Journeys, DoNotTakeTheirSessionsLoginPageForASuccessEvenInTheBaseline) {
+  const Server server = http_server([&](const Request& request) -> Response {
+    if (request.path == "/login" || request.path == "/user") return {200, "<input type=password>"};
+    return {302, "", request.path == "/users" ? "Location: /user\r\n" : "Location: /login\r\n"};
+  });
+  const std::string steps = "step = [{{ once = true, http = 'URL/login' }}, {{ http = 'URL/{}', method = 'POST' }}]";
+  DrivenClient client(client_for(fmt::format(fmt::runtime(steps), "orders"), server.url("")));
+  EXPECT_THAT(client.await(ServiceReport::PAGE).detail(), testing::HasSubstr("the login page"));
+  EXPECT_EQ(client.ok, 0U);
+  EXPECT_TRUE(DrivenClient(client_for(fmt::format(fmt::runtime(steps), "users"), server.url(""))).is_served());
+}
+
 TEST(Journeys, DoNotTakeALoginPageForTheirOwn) {
   std::atomic<bool> is_logged_in{true};
   const Server server = http_server([&](const Request& request) -> Response {
