@@ -343,6 +343,12 @@ Status complete_answer(const Cluster& cluster, SurviveAnswer& answer) {
   answer.services = names_of(cluster.services);
   answer.not_judged = cluster.not_judged;
   if (cluster.has_file) answer.cluster_file = cluster.path;
+  // Users expect a lost message to show a doubled write, which a read-back by ID cannot see.
+  const auto cannot_count = [](const StepSpec& step) { return !step.read_back.empty() && step.found.empty(); };
+  for (const ServiceSpec& service : cluster.services) {
+    if (contains(answer.faults(), FailoverSpec::kLostMessage) && std::ranges::any_of(service.steps, cannot_count))
+      answer.not_judged["doubled writes of " + service.name] = "its read-back does not count the records";
+  }
   if (answer.spec.failover) return {};
   answer.placed = cluster.placed;
   answer.spared_entries = cluster.spared_entries;

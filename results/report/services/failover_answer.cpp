@@ -247,6 +247,7 @@ VerdictScope scope_of_failovers(const Survival& survival) {
     if (run.has_real_store) scope.merge({.never_lost = run.scope.never_lost});
     for (const std::string& call : run.scope.blocked) add_once(scope.blocked, call);
   }
+  for (const auto& [what, why] : survival.not_judged) scope.not_judged.push_back(fmt::format("{} ({})", what, why));
   if (stores.empty()) {
     scope.tested = cuts.empty() ? "nothing, as no failover took place" : join_and(cuts) + ", one in each journey";
     return scope;
@@ -258,7 +259,6 @@ VerdictScope scope_of_failovers(const Survival& survival) {
                   join_and(stores), rounded(*times.begin()), longest,
                   are_real ? "" : ", and the old answer for its name has expired");
   if (!cuts.empty()) scope.tested += ". Also " + join_and(cuts);
-  for (const auto& [what, why] : survival.not_judged) scope.not_judged.push_back(fmt::format("{} ({})", what, why));
   scope.not_checked.emplace_back("the loss of a zone (zonequake survive)");
   if (survival.verdict() == RunVerdict::kFailed) return scope;
   scope.not_checked.emplace_back("what these requests did not use");

@@ -145,6 +145,18 @@ TEST_F(FailoverSteps, CutMessagesOnlyAfterEnoughRequestsForAVerdict) {
   EXPECT_EQ(plan.phases.back().until - plan.phases.back().from, 50s);
 }
 
+TEST_F(FailoverSteps, LeaveDoubledWritesUnjudgedUnlessTheReadBackCounts) {
+  StepSpec& write = cluster_.services.at(0).steps.emplace_back();
+  write.read_back.emplace_back();
+  for (const char* const found : {"", ".body.copies"}) {
+    write.found = found;
+    SurviveAnswer answer{.spec = {.faults = {"lost-message"}, .failover = FailoverSpec()}};
+    answer.steps.push_back(StepResult{steps({}, "lost-message").value().at(0)});
+    ASSERT_TRUE(complete_answer(cluster_, answer));
+    EXPECT_EQ(answer.not_judged.size(), write.found.empty() ? 1U : 0U);
+  }
+}
+
 TEST_F(FailoverSteps, OfAManagedStoreComeWithTheLossOfItsZone) {
   const std::string zone = cluster_.find_node("db-1")->zone;
   SurviveSpec spec{.faults = {"isolate", "lossy"}, .managed = {{"db", ""}}};
