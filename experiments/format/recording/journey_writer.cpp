@@ -18,6 +18,7 @@
 #include "experiments/format/cluster/step_parse.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/plain_words.h"
+#include "experiments/format/recording/confirmation.h"
 #include "experiments/format/recording/page_links.h"
 #include "experiments/format/recording/value_source.h"
 #include "experiments/format/recording/visit.h"
@@ -87,6 +88,7 @@ class JourneyWriter {
     }
     if (steps_.size() > kMostSteps)
       return fail(ErrorCode::kInput, "it needs more than {} steps; record only the login and one write", kMostSteps);
+    if (read_back_) choose_confirmation();
     add_general_doubts();
     result_.text = text();
     return std::move(result_);
@@ -503,6 +505,20 @@ class JourneyWriter {
     return true;
   }
 
+  // A redirect or the form of the JSON tells a success from an error, but a page may show either.
+  void choose_confirmation() {
+    const Response& response = exchange(*visit_.write).response;
+    if (!response.url.empty() || !response.type.contains("html")) return;
+    std::vector<std::string> typed(std::from_range, secrets_ | std::views::keys);
+    typed.append_range(visit_.other_texts);
+    typed.push_back(visit_.mark);
+    confirmation_ = confirmation_of(visit_.exchanges, *visit_.write, typed);
+    if (!confirmation_)
+      doubt(
+          "The write counts as acknowledged whatever its page says. If an error has the status 200 too, set the "
+          "write's `contains` to words that only a success shows.");
+  }
+
   void add_general_doubts() {
     if (!visit_.has_responses) {
       if (visit_.write)
@@ -544,6 +560,8 @@ class JourneyWriter {
     names.push_back(unused_name(is_taken ? wish + "_page" : wish, NameRule::kSignal, names));
     std::string text = fmt::format("\n[[service.step]]\nname = \"{}\"\n{}{}", names.back(),
                                    is_once(at) ? "once = true\n" : "", step.request.toml(visit_.base));
+    if (confirmation_ && at == visit_.write)
+      text += fmt::format("contains = {}  # an error page may have the status 200 too\n", toml_string(*confirmation_));
     for (const auto& [name, expression] : step.keep) text += fmt::format("keep.{} = {}\n", name, jq_string(expression));
     if (read_back_ && read_back_->step == at) text += "\n[service.step.read_back]\n" + read_back_->keys;
     return text;
@@ -574,6 +592,7 @@ class JourneyWriter {
   std::set<std::size_t> untied_;
   std::optional<std::size_t> last_once_;
   std::optional<ReadBack> read_back_;
+  std::optional<std::string> confirmation_;
   bool finds_copies_ = false;
   NamedText new_uuid_;                          // the name of its placeholder, and its recorded value
   std::map<std::string, std::string> secrets_;  // their names by their values

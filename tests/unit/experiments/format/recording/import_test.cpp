@@ -143,6 +143,16 @@ TEST_F(RecordedVisit, TakesAWordForTypedIfItIsSearchedFor) {
   EXPECT_EQ(write.read_back.at(0).http, "http://shop:8080/aliases?state=active&search%5B_%5D={unique}");
 }
 
+TEST_F(RecordedVisit, TakesAPageForASuccessOnlyWithItsConfirmation) {
+  got("/groups", "<h1>Groups</h1>");
+  posted("/groups", "name=Blue+team", "<h1>Groups</h1><b>Blue team</b><i>3 found</i><p> Group added </p>");
+  got("/groups?q=Blue+team", "<tr><td>Blue team</td></tr>");
+  EXPECT_EQ(service().steps.at(0).contains, "Group added");
+  got("/help", "<p>Group added</p>");
+  EXPECT_EQ(service().steps.at(0).contains, "");
+  EXPECT_THAT(imported_.doubts, Contains(HasSubstr("whatever its page says")));
+}
+
 TEST_F(RecordedVisit, GivesEachJourneyAKeyOfItsOwn) {
   posted("/keys", R"({"key": "walrus", "text": "Buy milk", "type": "plain"})", R"({"key": "walrus", "type": "plain"})");
   got("/texts?key=walrus", R"({"text": "Buy milk"})");
