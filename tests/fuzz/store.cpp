@@ -45,6 +45,8 @@ std::string sound_store() {
                         .kernel = "6.1",
                         .agent_version = "1",
                         .boot_id = "b",
+                        .dump_before = "",
+                        .dump_after = "",
                         .capabilities = R"([{"name": "x", "present": true}])"};
   check(store.put_nodes(run, {&node, 1}));
   const std::vector<PhaseRecord> phases{{"baseline", -5, 0, 1, 5}, {"cut", 0, 9, 5, 14}};
