@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/toml/hint.h"
 #include "results/records/rounded.h"
 #include "results/report/services/fault_table.h"
 
