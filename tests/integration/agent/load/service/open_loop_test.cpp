@@ -401,7 +401,10 @@ TEST(OpenLoop, ResolvesTheNameOnlyToConnect) {
     DrivenClient kept(http_service(url, 0, 20));
     EXPECT_TRUE(kept.is_served());
     std::ofstream(hosts) << "\n";
-    EXPECT_TRUE(kept.is_served());
+    // After a stall, a session that is still busy opens another connection, and that one fails.
+    const unsigned wanted = kept.ok + 20;
+    EXPECT_TRUE(kept.run_until([&] { return kept.ok >= wanted; }));
+    kept.examples.clear();
     DrivenClient(http_service(url, 20, 0)).await(ServiceReport::NAME);
     server.reset();
     kept.await(ServiceReport::NAME);
