@@ -1,4 +1,4 @@
-// `zonequake try`: runs each service's journey once, without a fault, and shows its requests.
+// `zonequake try`: runs each service's journey without a fault, and shows its requests.
 #include <unistd.h>
 
 #include <condition_variable>
@@ -254,7 +254,7 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
 
 void add_journey_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<JourneyArguments>();
-  CLI::App* command = app.add_subcommand("try", "Run the steps of a service once, and show each request");
+  CLI::App* command = app.add_subcommand("try", "Run the steps of a service without a fault, and show each request");
   command->footer(
       "It injects no fault, but its writes are real. Without a cluster, the requests come from this machine. See "
       "`zonequake help steps`.\n"

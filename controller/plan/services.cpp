@@ -10,6 +10,7 @@
 #include "agent/base/list.h"
 #include "experiments/format/expression/bound.h"
 #include "experiments/format/inline_secrets.h"
+#include "results/verdict/services/service_text.h"
 
 namespace zq {
 namespace {
@@ -213,8 +214,7 @@ std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes)
 }
 
 std::string describe_clients(const ServiceSpec& spec, const PlannedService& service, Nanos length) {
-  return fmt::format("Clients send {:g} {} a second to {}\n{}", service.rate(),
-                     service.has_steps ? "journeys" : "requests",
+  return fmt::format("Clients send {} to {}\n{}", describe_rate(service, service.rate()),
                      service.has_steps ? service.name + " at " + service.target : service.target,
                      describe_planned_writes(spec, service, length, "  "));
 }
@@ -227,8 +227,8 @@ std::string describe_planned_services(const Plan& plan, const Cluster& cluster) 
     std::set<std::string> clients;
     for (const PlannedClient& client : service.clients) clients.insert(client.node);
     all_clients.insert(clients.begin(), clients.end());
-    text += fmt::format("  {}: {:g} {} a second to {}\n    from {}\n", service.name, service.rate(),
-                        service.has_steps ? "journeys" : "requests", service.target, list_clients(clients));
+    text += fmt::format("  {}: {} to {}\n    from {}\n", service.name, describe_rate(service, service.rate()),
+                        service.target, list_clients(clients));
     const Objective& objective = service.objective;
     const bool lacks_bound =
         objective.recover_within == kDefaultRecovery && !recovery_time(cluster, cluster.services[i], {});

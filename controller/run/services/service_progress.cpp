@@ -213,8 +213,7 @@ Status wait_for_services(const RunContext& run, Watch& watch, Preparation& prepa
   const MonoTime started = run.clock.now();
   const std::vector<PlannedService> services = preparation.plan.services;  // the plan may change
   for (const PlannedService& service : services) {
-    run.listener.step(fmt::format("sending {:g} {} a second to {}", service.rate(),
-                                  service.has_steps ? "journeys" : "requests", service.name));
+    run.listener.step(fmt::format("sending {} to {}", describe_rate(service, service.rate()), service.name));
     MonoTime may_be_right = started;  // a program that is slow to listen gets the same grace afterwards
     while (!has_served_for(run, service, kHealthyBeforeBaseline)) {
       const bool is_wrong =

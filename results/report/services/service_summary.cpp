@@ -109,8 +109,8 @@ std::vector<ServiceSummary> summarize_services(const RunReport& report) {
   for (const ServiceResult& result : report.result.services) {
     const PlannedService& service = result.service;
     all.push_back({service,
-                   fmt::format("At {:g} {} a second, {} must {}", tested_rate(result),
-                               service.has_steps ? "journeys" : "requests", service.name, describe_objective(service)),
+                   fmt::format("At {}, {} must {}", describe_rate(service, tested_rate(result)), service.name,
+                               describe_objective(service)),
                    {},
                    tested_rate(result),
                    summarize_writes(report, result),

@@ -72,9 +72,10 @@ std::string describe_tested(const Survival& survival) {
   std::string text = fmt::format("{}{}, for {}", what, places.size() > 1 || has_several ? ", one at a time" : "",
                                  range(rounded(*times.begin()), rounded(*times.rbegin())));
   if (rates.empty()) return text + ", without requests";
-  return fmt::format("{}, at {} {} a second{}", text,
+  return fmt::format("{}, at {} {}{} a second{}", text,
                      range(fmt::format("{:g}", *rates.begin()), fmt::format("{:g}", *rates.rbegin())),
-                     are_journeys ? "journeys" : "requests", survival.services.size() > 1 ? " to each service" : "");
+                     are_journeys ? "journey" : "request", *rates.rbegin() == 1 ? "" : "s",
+                     survival.services.size() > 1 ? " to each service" : "");
 }
 
 // Returns "zone a: app-1, redis-1 (placed by zonequake)" for each place that a fault has hit.
