@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "agent/base/list.h"
@@ -18,6 +19,7 @@
 #include "controller/run/probe_rate.h"
 #include "controller/run/processes/process_steps.h"
 #include "controller/run/recovery.h"
+#include "controller/run/services/service_progress.h"
 #include "controller/run/services/write_removal.h"
 #include "controller/run/settlement.h"
 #include "controller/run/undeclared.h"
@@ -97,11 +99,12 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   std::optional<FaultInForce> fault;
   const Watch::Monitor fail_over{
       .check = [&](const Watch::Turn&) { return failovers.take_due(preparation->plan, fault->at); }, .in_polls = true};
+  std::set<std::string> failed_services;
   const auto announce = [&](const Watch::Turn&) -> Status {
-    failovers.announce_failures(preparation->plan, fault->at);
+    announce_failures(run, preparation->plan, fault->at, failed_services);
     return {};
   };
-  const Watch::Monitor show_failures{.check = announce, .every = kRequestInterval};
+  const Watch::Monitor show_failures{.check = announce, .every = std::chrono::seconds(1)};
   const Status sustained = catch_exceptions([&]() -> Status {
     ZQ_TRY(Baseline baseline, measure_baseline(run, watch, *preparation));
     fault = schedule_fault(run, *preparation, std::move(baseline));

@@ -136,18 +136,6 @@ Status Failovers::take_due(const Plan& plan, MonoTime start) {
   return {};
 }
 
-void Failovers::announce_failures(const Plan& plan, MonoTime start) {
-  if (stores_.empty()) return;
-  const std::vector<ServiceStage> stages = planned_stages(plan, start);
-  const auto back = std::ranges::find(stages, false, &ServiceStage::lacks_store);
-  if (back == stages.end() || run_.clock.now() < back->from) return;
-  for (const PlannedService& service : plan.services) {
-    if (announced_.contains(service.name) || !has_failed_beyond_doubt(run_, service, *back)) continue;
-    announced_.insert(service.name);
-    run_.listener.trouble(service.name + " has not recovered in time");
-  }
-}
-
 std::vector<FailoverRecord> Failovers::records() {
   std::vector<FailoverRecord> all;
   for (Store& store : stores_) {

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <memory>
-#include <set>
 #include <vector>
 
 #include "controller/plan/plan.h"
@@ -33,8 +32,6 @@ class Failovers {
 
   // Takes the steps that are due. `start` is T.
   Status take_due(const Plan& plan, MonoTime start);
-  // Tells the user of each service that is certain not to recover in time, because the run goes on for much longer.
-  void announce_failures(const Plan& plan, MonoTime start);
   // Returns the records so far.
   [[nodiscard]] std::vector<FailoverRecord> records();
 
@@ -54,7 +51,6 @@ class Failovers {
 
   const RunContext& run_;
   std::vector<Store> stores_;
-  std::set<std::string> announced_;  // services
 };
 
 }  // namespace zq

@@ -305,6 +305,23 @@ bool has_failed_beyond_doubt(const RunContext& run, const PlannedService& servic
   return result.outcome == ObjectiveOutcome::kMissed;
 }
 
+bool has_to_serve(const Plan& plan, const ServiceStage& stage) {
+  return !stage.lacks_store && (!stage.has_fault || !plan.expects_outage);
+}
+
+void announce_failures(const RunContext& run, const Plan& plan, MonoTime start, std::set<std::string>& announced) {
+  if (announced.size() == plan.services.size()) return;
+  const MonoTime now = run.clock.now();
+  for (const ServiceStage& stage : planned_stages(plan, start)) {
+    if (now < stage.from || now >= stage.until || !has_to_serve(plan, stage)) continue;
+    for (const PlannedService& service : plan.services) {
+      if (announced.contains(service.name) || !has_failed_beyond_doubt(run, service, stage)) continue;
+      announced.insert(service.name);
+      run.listener.trouble(service.name + " has missed its objective");
+    }
+  }
+}
+
 bool services_are_decided(const RunContext& run, const Plan& plan, const ServiceStage& stage) {
   return std::ranges::all_of(plan.services, [&](const PlannedService& service) {
     return is_settled(run, service, stage) || has_failed_beyond_doubt(run, service, stage);

@@ -32,6 +32,11 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
 // be put down to any wait for a CPU.
 [[nodiscard]] bool has_failed_beyond_doubt(const RunContext& run, const PlannedService& service,
                                            const ServiceStage& stage);
+// Returns whether a miss in the stage fails the run.
+[[nodiscard]] bool has_to_serve(const Plan& plan, const ServiceStage& stage);
+// Tells the listener of each service that has failed beyond doubt in the present stage, and adds it to `announced`. The
+// run goes on, because the time at which the service recovers is evidence for the cause. `start` is T.
+void announce_failures(const RunContext& run, const Plan& plan, MonoTime start, std::set<std::string>& announced);
 // Like services_have_settled(), but a service may also have failed beyond doubt.
 [[nodiscard]] bool services_are_decided(const RunContext& run, const Plan& plan, const ServiceStage& stage);
 

@@ -32,8 +32,7 @@ RecordedRun recording_so_far(const RunContext& run, const FaultInForce& fault, M
 
 bool has_any_service_failed(const RunContext& run, const Plan& plan, MonoTime start) {
   return std::ranges::any_of(planned_stages(plan, start), [&](const ServiceStage& stage) {
-    return !stage.lacks_store && (!stage.has_fault || !plan.expects_outage) &&
-           find_failed_service(run, plan, stage) != nullptr;
+    return has_to_serve(plan, stage) && find_failed_service(run, plan, stage) != nullptr;
   });
 }
 

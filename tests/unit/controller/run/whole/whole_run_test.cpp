@@ -119,9 +119,11 @@ class PhaseNames final : public RunListener {
     if (name == "recovery") on_recovery();
   }
   void tick(const std::string&, Nanos, Nanos, const std::vector<Series>&) override {}
-  void trouble(const std::string&) override {}
+  void trouble(const std::string& text) override {
+    troubles.push_back(names.empty() ? text : names.back() + ": " + text);
+  }
 
-  std::vector<std::string> names;
+  std::vector<std::string> names, troubles;
   std::function<void()> on_recovery = [] {};
 };
 
@@ -611,6 +613,21 @@ TEST(ServiceInARun, FailsItUnlessOnlyTheLostZoneSuffersOrTheOutageIsExpected) {
     ASSERT_NO_FATAL_FAILURE(s.run());
     EXPECT_EQ(s.outcome.verdict, verdict) << node << settings << ": " << s.outcome.reason;
     EXPECT_EQ(recorded_failed_requests(s.store, s.outcome.id).value().at(0).status, 503);
+  }
+}
+
+TEST(ServiceInARun, ShowsAFailureOnceAndWhileTheFaultGoesOn) {
+  for (const bool fails : {true, false}) {
+    Scenario s;
+    s.add_service();
+    if (fails) s.fail_requests_in_fault();
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.healed_after(), 35s);
+    ASSERT_EQ(s.phases.troubles.size(), fails ? 1U : 0U);
+    if (fails) {
+      EXPECT_THAT(s.phases.troubles[0], testing::AllOf(testing::StartsWith(s.phases.names.at(1)),
+                                                       testing::EndsWith("has missed its objective")));
+    }
   }
 }
 
