@@ -18,8 +18,11 @@ namespace {
 constexpr Nanos kPollOfWorkers = std::chrono::milliseconds(50);
 
 Result<SeriesRun> read_series_run(const Store& store, const RunRecord& record) {
+  const std::int64_t ended = record.ended_wall_ns.value_or(record.started_wall_ns);
   SeriesRun run{.outcome = {.id = record.id, .verdict = record.verdict, .reason = record.reason},
-                .took = Nanos{record.ended_wall_ns.value_or(record.started_wall_ns) - record.started_wall_ns}};
+                .took = Nanos{ended - record.started_wall_ns},
+                .started_wall_ns = record.started_wall_ns,
+                .ended_wall_ns = ended};
   ZQ_TRY(run.left_out, comparison::why_left_out(store, record));
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(record.id));
   ZQ_TRY(const std::vector<Series> waits, store.series(record.id, std::vector<std::string>{signals::kCpuWait}));
@@ -153,10 +156,12 @@ Status RunSeries::add_extra_runs(const SeriesEntry& of_group) {
     entry.may_spread = false;
     waiting_.push_front({&entry, entry.done});
   }
-  for (Worker& worker : workers_) {
-    if (!extra.need_new_testbed || !worker.has_group(entries_[extra.entries.front()].group)) continue;
-    if (worker.target().is_replaceable()) ZQ_RETURN_IF_ERROR(worker.target().discard());
-    worker.turn = {};
+  const auto has_run_it = [&](const Worker& worker) { return worker.turn.entry == &of_group; };
+  const auto kept = extra.need_new_testbed ? workers_.end() : std::ranges::find_if(workers_, has_run_it);
+  for (auto worker = workers_.begin(); worker != workers_.end() && !extra.entries.empty(); ++worker) {
+    if (worker == kept || !worker->has_group(of_group.group)) continue;
+    if (worker->target().is_replaceable()) ZQ_RETURN_IF_ERROR(worker->target().discard());
+    worker->turn = {};
   }
   return {};
 }
@@ -166,8 +171,9 @@ Status RunSeries::run(SeriesListener& listener, std::span<const TestbedCopy> cop
   for (const TestbedCopy& copy : copies) workers_.push_back({&copy.campaign, &copy.target});
   if (workers_.empty()) workers_.push_back({&campaign_});
   waiting_ = turns();
-  for (std::set<std::string> groups; SeriesEntry & entry : entries_) {
-    entry.may_spread &= workers_.size() > 1;
+  const bool is_room_for_all = workers_.size() >= unfinished_entries();
+  for (SeriesEntry& entry : entries_) entry.may_spread = workers_.size() > 1 && (entry.may_spread || is_room_for_all);
+  for (std::set<std::string> groups; const SeriesEntry& entry : entries_) {
     if (groups.insert(entry.group).second) ZQ_RETURN_IF_ERROR(add_extra_runs(entry));
   }
   const auto has_ended = [](const Worker& worker) {
@@ -327,6 +333,27 @@ std::size_t RunSeries::most_at_once() const {
     }
   }
   return groups.size() + others;
+}
+
+std::size_t RunSeries::unfinished_entries() const {
+  const auto lacks_runs = [&](const SeriesEntry& entry) { return entry.done < plan_.repeat; };
+  return static_cast<std::size_t>(std::ranges::count_if(entries_, lacks_runs));
+}
+
+// With fewer testbeds than entries, a group that is spread and then has to run in turn would take longer than without.
+std::size_t RunSeries::testbeds_to_use(std::size_t room) const {
+  return unfinished_entries() <= room ? unfinished_entries() : std::min(room, most_at_once());
+}
+
+bool RunSeries::has_run_side_by_side(const std::string& group) const {
+  std::vector<std::pair<std::int64_t, std::int64_t>> times;
+  for (const SeriesEntry& entry : entries_) {
+    if (entry.group != group || entry.runs.empty()) continue;
+    times.emplace_back(entry.runs.back().started_wall_ns, entry.runs.back().ended_wall_ns);
+  }
+  std::ranges::sort(times);
+  const auto overlaps = [](const auto& earlier, const auto& later) { return later.first < earlier.second; };
+  return std::ranges::adjacent_find(times, overlaps) != times.end();
 }
 
 std::optional<Nanos> RunSeries::time_left() const {

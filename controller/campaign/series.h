@@ -19,7 +19,7 @@ struct SeriesEntry;
 // Further runs that the results of a group call for. They follow each other on one testbed.
 struct ExtraRuns {
   std::vector<std::size_t> entries = {};  // indices into RunSeries::entries(), all of one group
-  bool need_new_testbed = false;          // or else they go on where their group has ended
+  bool need_new_testbed = false;          // or else they go on where the group's last run has ended
 };
 
 struct SeriesPlan {
@@ -42,6 +42,7 @@ struct SeriesPlan {
 struct SeriesRun {
   RunOutcome outcome;
   Nanos took{};
+  std::int64_t started_wall_ns = 0, ended_wall_ns = 0;
   std::string left_out = {};  // why `compare` would not use it; empty if it would
   bool short_of_cpu = false;
   // Why it is repeated on a new testbed. Its entry then does not keep it.
@@ -56,7 +57,7 @@ struct SeriesEntry {
   bool is_optional = false;            // it is skipped if the live cluster rules it out
   std::string why_unfit = {};          // set if that has happened
   // A replaceable testbed runs the entries of only one group. Those of a named group run in order on one testbed,
-  // unless they `may_spread` over several. run() clears that if it has only one.
+  // unless they `may_spread` over several, or there is one for each entry; see has_run_side_by_side().
   std::string group = {};
   bool may_spread = false;
   std::optional<std::size_t> follows = {};  // the position of an earlier entry whose runs must have ended first
@@ -116,6 +117,10 @@ class RunSeries {
   [[nodiscard]] std::vector<RunOutcome> outcomes() const;  // of the runs that the entries have
   // Returns the number of groups, and of entries that are not tied to one, that lack runs.
   [[nodiscard]] std::size_t most_at_once() const;
+  // Returns how many testbeds run() can keep busy, if the machine has room for so many.
+  [[nodiscard]] std::size_t testbeds_to_use(std::size_t room) const;
+  // Returns whether any two entries of the group had their latest runs at the same time, and so on different testbeds.
+  [[nodiscard]] bool has_run_side_by_side(const std::string& group) const;
   // Estimates the time for the missing runs and their replacements. Returns nothing before a run has counted.
   [[nodiscard]] std::optional<Nanos> time_left() const;
 
@@ -146,6 +151,7 @@ class RunSeries {
       : campaign_(campaign), plan_(plan), entries_(std::move(entries)) {}
   Status take_recorded(SeriesEntry& entry);
   Status record_if_finished();
+  [[nodiscard]] std::size_t unfinished_entries() const;
   [[nodiscard]] std::deque<Turn> turns();
   Status share_recovery_times(RunTarget& target) const;
   [[nodiscard]] bool is_pending(const std::function<bool(const SeriesEntry&)>& is_meant) const;

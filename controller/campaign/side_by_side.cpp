@@ -86,10 +86,10 @@ bool may_run_side_by_side(const Cluster& cluster) {
                              [&](const Platform* platform) { return platform->can_run_side_by_side(cluster); });
 }
 
-Result<TestbedCopies> TestbedCopies::start(ClusterTarget& first, std::size_t most, double bytes_before,
+Result<TestbedCopies> TestbedCopies::start(ClusterTarget& first, const RunSeries& series, double bytes_before,
                                            const std::string& db, const CampaignContext& context) {
   ZQ_RETURN_IF_ERROR(first.bring_up(context.print, context.stop));
-  const std::size_t count = std::min(most, testbeds_that_fit(measure_room(bytes_before)));
+  const std::size_t count = series.testbeds_to_use(std::min(kMost, testbeds_that_fit(measure_room(bytes_before))));
   if (count > 1) context.print(fmt::format("starting {} more, to run side by side", plural(count - 1, "testbed")));
   TestbedCopies copies;
   std::vector<ClusterTarget*> targets{&first};

@@ -25,11 +25,13 @@ struct MachineRoom {
 
 class TestbedCopies {
  public:
-  // Brings `first` up, which must be temporary and outlive the result, and then up to `most` - 1 others. It does
-  // without those that cannot start. `bytes_before` is available_bytes() without any testbed, and `db` is the path of
-  // the context's store. Fails like ClusterTarget::bring_up().
-  static Result<TestbedCopies> start(ClusterTarget& first, std::size_t most, double bytes_before, const std::string& db,
-                                     const CampaignContext& context);
+  static constexpr std::size_t kMost = 8;  // Docker has addresses for about 30 networks
+
+  // Brings `first` up, which must be temporary and outlive the result, and then as many others as the series can use.
+  // It does without those that cannot start. `bytes_before` is available_bytes() without any testbed, and `db` is the
+  // path of the context's store. Fails like ClusterTarget::bring_up().
+  static Result<TestbedCopies> start(ClusterTarget& first, const RunSeries& series, double bytes_before,
+                                     const std::string& db, const CampaignContext& context);
 
   // Returns them for RunSeries::run(), or none if only the first is up.
   [[nodiscard]] std::span<const TestbedCopy> all() const { return copies_; }

@@ -3,6 +3,7 @@
 #include <fmt/chrono.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "results/compare/comparison_text.h"
@@ -84,7 +85,7 @@ Status SeriesScreen::ended(const SeriesEntry& entry, const SeriesRun& run) {
   }
   if (outputs_.at_once > 1) {
     std::optional<Nanos> left = series_.time_left();
-    if (left) *left /= static_cast<Nanos::rep>(outputs_.at_once);
+    if (left) *left /= static_cast<Nanos::rep>(std::clamp<std::size_t>(series_.most_at_once(), 1, outputs_.at_once));
     print(fmt::format("[{} of {}] run {} {}: {}{}", series_.done(), series_.planned(), id,
                       verdict_word(run.outcome.verdict, run.outcome.reason), entry.request.experiment.title,
                       left > std::chrono::minutes(1)

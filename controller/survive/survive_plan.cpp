@@ -116,6 +116,13 @@ bool may_have_leaders(const Cluster& cluster) {
   return replicated.size() + std::min<std::size_t>(proxies.size(), 1) < cluster.nodes.size();
 }
 
+// Only a run shows that the instances of what looks like an application form a cluster.
+Result<bool> may_have_had_leaders(const Cluster& cluster, const SeriesEntry& entry, const Store& store) {
+  if (may_have_leaders(cluster) || entry.runs.empty()) return true;
+  ZQ_TRY(const RecordedRun recorded, RecordedRun::load(store, entry.runs.back().outcome.id, shows_roles));
+  return !observed_stores(cluster, recorded.connections).empty();
+}
+
 // Returns nothing if the run had neither a new leader nor an outage.
 std::optional<Nanos> time_of_failover(const RecordedRun& recorded) {
   if (!recorded.run.fault_mono_ns || recorded.result.services.empty()) return std::nullopt;
@@ -292,11 +299,15 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
       }
       return extra;
     };
-    if (last.may_spread && answer.steps.size() > plan.repeat && !last.runs.empty()) {
-      ZQ_TRY(const RecordedRun recorded, RecordedRun::load(store, last.runs.back().outcome.id, shows_roles));
-      if (!observed_stores(plan.cluster, recorded.connections).empty()) {
-        print(fmt::format("Repeating {} on one copy: some instances may be stores, and have a leader.", fault));
-        return again([&](const SeriesEntry& entry) { return entry.group == last.group && !entry.is_skipped; }, true);
+    if (last.request.target.is_replaceable() && series.has_run_side_by_side(last.group)) {
+      ZQ_TRY(const bool has_leaders, may_have_had_leaders(plan.cluster, last, store));
+      const auto is_other = [&](const SeriesEntry& entry) {
+        return entry.group == last.group && !entry.is_skipped && &entry != &last;
+      };
+      if (has_leaders) {
+        print(fmt::format("Repeating {} on one copy: on copies of their own, the runs may all have missed a leader.",
+                          fault));
+        return again(is_other, false);
       }
     }
     const std::optional<std::size_t> longer = step_to_prolong(plan, answer);

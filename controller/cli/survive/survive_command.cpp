@@ -34,8 +34,6 @@
 namespace zq {
 namespace {
 
-constexpr std::size_t kMostTestbeds = 8;  // Docker has addresses for about 30 networks
-
 class SurviveCommand {
  public:
   // The arguments must outlive the command. If `lost_entries` is empty, and the runs on a copy show that an entry point
@@ -238,12 +236,11 @@ class SurviveCommand {
   // their files.
   Result<TestbedCopies> start_copies(const RunSeries& series, Store& store) {
     ClusterTarget& target = *sides_.front().target;
-    const std::size_t most = std::min(series.most_at_once(), kMostTestbeds);
-    if (most < 2 || plan_.compares || arguments_.testbed.keep || !arguments_.listen.address.empty() ||
-        !target.cluster().service_options.suite.empty() || !target.is_disposable() ||
-        !may_run_side_by_side(target.cluster()))
+    if (series.testbeds_to_use(TestbedCopies::kMost) < 2 || plan_.compares || arguments_.testbed.keep ||
+        !arguments_.listen.address.empty() || !target.cluster().service_options.suite.empty() ||
+        !target.is_disposable() || !may_run_side_by_side(target.cluster()))
       return TestbedCopies();
-    return TestbedCopies::start(target, most, free_bytes_, arguments_.db,
+    return TestbedCopies::start(target, series, free_bytes_, arguments_.db,
                                 {store, interrupt_token(), printing_to(out_)});
   }
 

@@ -148,8 +148,7 @@ class SeriesSideBySide : public SeriesOfRuns {
         if (!both.try_wait()) both.arrive_and_wait();
       };
       copies.push_back({new_connection(), targets_[i]});
-      entries.push_back(
-          {.request = {targets_[0], experiments_[i]}, .position = i, .group = groups_[i], .may_spread = may_spread_});
+      entries.push_back({.request = {targets_[0], experiments_[i]}, .position = i, .group = groups_[i]});
     }
     RunSeries series = RunSeries::open(new_connection(), plan, std::move(entries)).value();
     Status ended = series.run(*this, copies);
@@ -158,7 +157,6 @@ class SeriesSideBySide : public SeriesOfRuns {
   }
 
   std::array<std::string, 2> groups_;
-  bool may_spread_ = false;
   std::size_t done_ = 0;
 };
 
@@ -187,21 +185,49 @@ TEST_F(SeriesSideBySide, KeepsEachGroupOnItsTestbed) {
   EXPECT_EQ(std::ranges::count(log_, 'b'), 3) << log_;
 }
 
-TEST_F(SeriesSideBySide, SpreadsAGroupThatMay) {
+TEST_F(SeriesSideBySide, SpreadsAGroupIfEachEntryHasATestbed) {
   groups_ = {"first", "first"};
-  may_spread_ = true;
   EXPECT_TRUE(run_on_copies({}));
   EXPECT_EQ(std::ranges::count(log_, '('), 2) << log_;
 }
 
-TEST_F(SeriesSideBySide, RepeatsASpreadGroupOnOneNewTestbed) {
+TEST_F(SeriesSideBySide, GoesOnWithASpreadGroupOnlyWhereItsLastRunHasEnded) {
   groups_ = {"first", "first"};
-  may_spread_ = true;
-  const auto in_turn = [](const RunSeries&, const SeriesEntry& last) -> Result<ExtraRuns> {
-    return last.may_spread ? ExtraRuns{{0, 1}, /*need_new_testbed=*/true} : ExtraRuns();
+  std::optional<std::size_t> other;
+  const auto in_turn = [&](const RunSeries&, const SeriesEntry& last) -> Result<ExtraRuns> {
+    if (other) return ExtraRuns();
+    other = 1 - last.position;
+    return ExtraRuns{{*other}};
   };
   EXPECT_TRUE(run_on_copies({.extra_runs = in_turn}));
-  EXPECT_THAT(log_, testing::EndsWith("))(Aa)"));
+  EXPECT_THAT(log_, testing::EndsWith(other == 0U ? ")B)" : ")a)"));
+  EXPECT_EQ(std::ranges::count(log_, '('), 2) << log_;
+}
+
+TEST_F(SeriesOfRuns, SpreadsAGroupWithLeadersOnlyOverATestbedForEachEntry) {
+  std::vector<SeriesEntry> entries = series_of({}, 1, 2).entries();
+  entries.push_back(entries.back());
+  const auto testbeds = [&](std::size_t room) {
+    return RunSeries::open(new_campaign(), {}, entries).value().testbeds_to_use(room);
+  };
+  for (SeriesEntry& entry : entries) entry.group = "isolate";
+  EXPECT_EQ(testbeds(2), 1U);
+  EXPECT_EQ(testbeds(3), 3U);
+  EXPECT_EQ(testbeds(8), 3U);
+  for (SeriesEntry& entry : entries) entry.may_spread = true;
+  EXPECT_EQ(testbeds(2), 2U);
+}
+
+TEST_F(SeriesOfRuns, KnowsWhetherTheLatestRunsOfAGroupOverlapped) {
+  std::vector<SeriesEntry> entries = series_of({}, 1, 2).entries();
+  const auto after = [&](std::size_t entry, std::int64_t started, std::int64_t ended) {
+    entries[entry].runs.push_back({.outcome = {}, .started_wall_ns = started, .ended_wall_ns = ended});
+    return RunSeries::open(new_campaign(), {}, entries).value();
+  };
+  EXPECT_FALSE(after(0, 2, 10).has_run_side_by_side(""));
+  EXPECT_TRUE(after(1, 1, 9).has_run_side_by_side(""));
+  EXPECT_FALSE(after(1, 1, 9).has_run_side_by_side("another"));
+  EXPECT_FALSE(after(1, 11, 20).has_run_side_by_side(""));
 }
 
 TEST_F(SeriesOfRuns, GivesEachGroupANewTestbedAndItsExtraRuns) {
