@@ -63,7 +63,6 @@ def objects_of_namespace(nodes: int, deployments: int) -> dict[str, list[Json]]:
         lists["nodes"].append({
             "metadata": metadata(f"node{i}", labels={"topology.kubernetes.io/zone": ZONES[i % len(ZONES)]}),
             "status": {"allocatable": {"cpu": "32", "memory": "128Gi", "pods": "110"}, "conditions": ready,
-                       "nodeInfo": {"operatingSystem": "linux"},
                        "addresses": [{"type": "InternalIP", "address": address(1, i)}]},
         })
     for i in range(deployments):
@@ -94,7 +93,9 @@ def kubernetes_api(nodes: int, deployments: int) -> Iterator[str]:
 
     class Api(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
-            body = bodies.get(urllib.parse.urlsplit(self.path).path.rpartition("/")[2], bodies[""])
+            folder, _, resource = urllib.parse.urlsplit(self.path).path.rpartition("/")
+            is_elsewhere = "/namespaces/" in folder and not folder.endswith("/shop")
+            body = bodies.get("" if is_elsewhere else resource, bodies[""])
             self.send_response_only(200)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
