@@ -171,8 +171,8 @@ Status RunSeries::run(SeriesListener& listener, std::span<const TestbedCopy> cop
   for (const TestbedCopy& copy : copies) workers_.push_back({&copy.campaign, &copy.target});
   if (workers_.empty()) workers_.push_back({&campaign_});
   waiting_ = turns();
-  const bool is_room_for_all = workers_.size() >= unfinished_entries();
-  for (SeriesEntry& entry : entries_) entry.may_spread = workers_.size() > 1 && (entry.may_spread || is_room_for_all);
+  const bool all_spread = workers_.size() > most_at_once() && workers_.size() >= unfinished_entries();
+  for (SeriesEntry& entry : entries_) entry.may_spread = workers_.size() > 1 && (entry.may_spread || all_spread);
   for (std::set<std::string> groups; const SeriesEntry& entry : entries_) {
     if (groups.insert(entry.group).second) ZQ_RETURN_IF_ERROR(add_extra_runs(entry));
   }
