@@ -68,7 +68,8 @@ TEST(SurviveOnApps, TakesTheZoneFromADeclaredBalancer) {
   const Finished needed = survive_on(work, {"--zone", "a"});
   EXPECT_EQ(needed.exit_code, 1) << needed.out;
   const Finished spare = survive_on(work, {"--zone", "b"});
-  EXPECT_EQ(spare.exit_code, 0) << spare.out;
+  EXPECT_EQ(value_of(work.store().run(2)).verdict, RunVerdict::kPassed) << spare.out;
+  EXPECT_THAT(spare.out, testing::HasSubstr("No run lost a program that the requests use"));
 }
 
 TEST(SurviveOnApps, GivesTheErrorOfAWrongUrlBeforeAnyFault) {
