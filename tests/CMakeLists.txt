@@ -246,7 +246,9 @@ if(NOT ZQ_SANITIZE)
   add_test(NAME docs.guide_table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/guide_table_test)
   add_test(NAME replay COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replay/replay_test ${CMAKE_BINARY_DIR})
   add_test(NAME replay.damage COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replay/damage_test ${CMAKE_BINARY_DIR})
-  set_tests_properties(docs.commands docs.guide_table replay replay.damage PROPERTIES LABELS unit TIMEOUT 120)
+  add_test(NAME replay.schemas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replay/schemas_test ${CMAKE_BINARY_DIR})
+  set_tests_properties(docs.commands docs.guide_table replay replay.damage replay.schemas
+                       PROPERTIES LABELS unit TIMEOUT 120)
   add_test(NAME docs.release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/release_test ${CMAKE_BINARY_DIR})
   set_tests_properties(docs.release PROPERTIES LABELS short TIMEOUT 600)  # it needs the history
   add_test(NAME docs.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial_test ${CMAKE_BINARY_DIR})
