@@ -171,7 +171,7 @@ Status RunSeries::run(SeriesListener& listener, std::span<const TestbedCopy> cop
   for (const TestbedCopy& copy : copies) workers_.push_back({&copy.campaign, &copy.target});
   if (workers_.empty()) workers_.push_back({&campaign_});
   waiting_ = turns();
-  const bool all_spread = workers_.size() > most_at_once() && workers_.size() >= unfinished_entries();
+  const bool all_spread = workers_.size() > most_at_once() && testbeds_to_use(workers_.size()) == testbeds_for_all();
   for (SeriesEntry& entry : entries_) entry.may_spread = workers_.size() > 1 && (entry.may_spread || all_spread);
   for (std::set<std::string> groups; const SeriesEntry& entry : entries_) {
     if (groups.insert(entry.group).second) ZQ_RETURN_IF_ERROR(add_extra_runs(entry));
@@ -214,7 +214,8 @@ Status RunSeries::begin_run(Worker& worker, SeriesListener& listener) {
   const auto next = std::ranges::find_if(waiting_, [&](const Turn& turn) { return can_begin(worker, *turn.entry); });
   if (next == waiting_.end()) return {};
   const SeriesEntry& entry = *next->entry;
-  const bool needs_new_testbed = worker.turn.entry != nullptr && !worker.has_group(entry.group);
+  // A flaw would follow its leader into a random zone, and look new to a comparison with the last release.
+  const bool needs_new_testbed = worker.turn.entry != nullptr && (!worker.has_group(entry.group) || worker.has_failed);
   worker.turn = *next;
   waiting_.erase(next);
   if (needs_new_testbed && worker.target().is_replaceable()) ZQ_RETURN_IF_ERROR(worker.target().discard());
@@ -239,6 +240,7 @@ Result<bool> RunSeries::end_run(Worker& worker, SeriesListener& listener) {
   }
   ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), *record));
   run.outcome = outcome;
+  worker.has_failed = entry.failure_decides && outcome.verdict == RunVerdict::kFailed;
   run.took = mono_now() - worker.began;  // with the testbed's start, which an estimate must include
   const bool is_undecided = outcome.verdict == RunVerdict::kInconclusive || outcome.verdict == RunVerdict::kInvalid;
   if (plan_.retries_if_busy && worker.turn.tries < kMostTries && is_undecided && worker.target().is_replaceable()) {
@@ -335,14 +337,16 @@ std::size_t RunSeries::most_at_once() const {
   return groups.size() + others;
 }
 
-std::size_t RunSeries::unfinished_entries() const {
+std::optional<std::size_t> RunSeries::testbeds_for_all() const {
+  if (!std::ranges::all_of(entries_, &SeriesEntry::failure_decides)) return std::nullopt;
   const auto lacks_runs = [&](const SeriesEntry& entry) { return entry.done < plan_.repeat; };
   return static_cast<std::size_t>(std::ranges::count_if(entries_, lacks_runs));
 }
 
 // With fewer testbeds than entries, a group that is spread and then has to run in turn would take longer than without.
 std::size_t RunSeries::testbeds_to_use(std::size_t room) const {
-  return unfinished_entries() <= room ? unfinished_entries() : std::min(room, most_at_once());
+  const std::optional<std::size_t> all = testbeds_for_all();
+  return all && *all <= room ? *all : std::min(room, most_at_once());
 }
 
 bool RunSeries::has_run_side_by_side(const std::string& group) const {
@@ -364,6 +368,9 @@ std::optional<Nanos> RunSeries::time_left() const {
   for (const SeriesEntry& entry : entries_) {
     const Nanos each = entry.done > 0 ? entry.took() / static_cast<Nanos::rep>(entry.done) : spent / all_done;
     if (!entry.is_skipped) left += each * static_cast<Nanos::rep>(plan_.repeat + entry.extra - entry.done);
+    for (const Worker& worker : workers_) {
+      if (worker.is_busy() && worker.turn.entry == &entry) left -= std::min(each, mono_now() - worker.began);
+    }
   }
   return left;
 }

@@ -57,9 +57,12 @@ struct SeriesEntry {
   bool is_optional = false;            // it is skipped if the live cluster rules it out
   std::string why_unfit = {};          // set if that has happened
   // A replaceable testbed runs the entries of only one group. Those of a named group run in order on one testbed,
-  // unless they `may_spread` over several, or there is one for each entry; see has_run_side_by_side().
+  // unless they `may_spread` over several.
   std::string group = {};
   bool may_spread = false;
+  // Only a pass needs that order. So the next run after a failure gets a new testbed, and all entries spread if there
+  // is a testbed for each; see has_run_side_by_side().
+  bool failure_decides = false;
   std::optional<std::size_t> follows = {};  // the position of an earlier entry whose runs must have ended first
   std::vector<SeriesRun> runs = {};         // oldest first, including resumed and replaced ones
   std::size_t done = 0;                     // the runs that count towards `repeat`
@@ -138,6 +141,7 @@ class RunSeries {
     RunTarget* copy = nullptr;  // replaces the entries' target
     Turn turn = {};
     MonoTime began = {};
+    bool has_failed = false;                       // see SeriesEntry::failure_decides
     std::future<Result<RunOutcome>> outcome = {};  // valid during a run
 
     [[nodiscard]] bool is_busy() const { return outcome.valid(); }
@@ -151,7 +155,8 @@ class RunSeries {
       : campaign_(campaign), plan_(plan), entries_(std::move(entries)) {}
   Status take_recorded(SeriesEntry& entry);
   Status record_if_finished();
-  [[nodiscard]] std::size_t unfinished_entries() const;
+  // Returns the testbeds that it takes to run all entries at once, or nothing if they must not.
+  [[nodiscard]] std::optional<std::size_t> testbeds_for_all() const;
   [[nodiscard]] std::deque<Turn> turns();
   Status share_recovery_times(RunTarget& target) const;
   [[nodiscard]] bool is_pending(const std::function<bool(const SeriesEntry&)>& is_meant) const;

@@ -331,6 +331,8 @@ SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequ
   // Each failover gets a testbed of its own.
   entry.group = !step.experiment.failovers().empty() || step.experiment.cuts ? step.experiment.path : step.fault;
   entry.may_spread = !may_have_leaders(cluster);
+  const auto accepts = [&](const ServiceSpec& service) { return reason_to_accept(service, step) != nullptr; };
+  entry.failure_decides = std::ranges::none_of(cluster.services, accepts);
   for (std::size_t earlier = 0; earlier < position && step.is_timed_by_failover; ++earlier) {
     if (plan.steps[earlier].fault == ZoneCase::kIsolate && plan.steps[earlier].place == step.place)
       entry.follows = earlier;

@@ -148,7 +148,8 @@ class SeriesSideBySide : public SeriesOfRuns {
         if (!both.try_wait()) both.arrive_and_wait();
       };
       copies.push_back({new_connection(), targets_[i]});
-      entries.push_back({.request = {targets_[0], experiments_[i]}, .position = i, .group = groups_[i]});
+      entries.push_back(
+          {.request = {targets_[0], experiments_[i]}, .position = i, .group = groups_[i], .failure_decides = true});
     }
     RunSeries series = RunSeries::open(new_connection(), plan, std::move(entries)).value();
     Status ended = series.run(*this, copies);
@@ -211,11 +212,25 @@ TEST_F(SeriesOfRuns, SpreadsAGroupWithLeadersOnlyOverATestbedForEachEntry) {
     return RunSeries::open(new_campaign(), {}, entries).value().testbeds_to_use(room);
   };
   for (SeriesEntry& entry : entries) entry.group = "isolate";
+  entries[0].failure_decides = entries[1].failure_decides = true;
+  EXPECT_EQ(testbeds(3), 1U) << "an accepted failure would leave the others unproven";
+  entries[2].failure_decides = true;
   EXPECT_EQ(testbeds(2), 1U);
   EXPECT_EQ(testbeds(3), 3U);
   EXPECT_EQ(testbeds(8), 3U);
   for (SeriesEntry& entry : entries) entry.may_spread = true;
   EXPECT_EQ(testbeds(2), 2U);
+}
+
+TEST_F(SeriesOfRuns, GivesTheRunAfterADecidingFailureANewTestbed) {
+  targets_[0].disposable = true;
+  for (const bool decides : {true, false}) {
+    std::vector<SeriesEntry> entries = series_of({}, 1, 2).entries();
+    for (SeriesEntry& entry : entries) entry.failure_decides = decides;
+    special_[runs_ + 1].verdict = RunVerdict::kFailed;
+    EXPECT_TRUE(RunSeries::open(new_campaign(), {.repeat = 2}, std::move(entries))->run(*this));
+    EXPECT_EQ(log_, decides ? "(A)(aAa)" : "(AaAa)");
+  }
 }
 
 TEST_F(SeriesOfRuns, KnowsWhetherTheLatestRunsOfAGroupOverlapped) {
