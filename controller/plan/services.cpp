@@ -10,7 +10,7 @@
 #include "agent/base/list.h"
 #include "experiments/format/expression/bound.h"
 #include "experiments/format/inline_secrets.h"
-#include "results/verdict/services/service_text.h"
+#include "results/records/rate_text.h"
 
 namespace zq {
 namespace {

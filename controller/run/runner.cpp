@@ -3,6 +3,7 @@
 #include <absl/cleanup/cleanup.h>
 #include <fmt/ranges.h>
 
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -89,6 +90,15 @@ void note_weak_evidence(const RunContext& run, const Preparation& preparation, c
   run.log.merge(assess_boot_units(run.cluster, preparation.plan, preparation.units));
 }
 
+// Its copies share what they have shown. `fault` must be set before one runs.
+Watch::Monitor showing_failures(const RunContext& run, const Plan& plan, const std::optional<FaultInForce>& fault) {
+  const auto announce = [&, shown = std::make_shared<std::set<std::string>>()](const Watch::Turn&) -> Status {
+    announce_failures(run, plan, fault->at, *shown);
+    return {};
+  };
+  return {.check = announce, .every = std::chrono::seconds(1)};
+}
+
 // Runs all phases in order. Afterwards no node is armed, even if a phase has thrown an exception.
 RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   Watch watch(run);
@@ -99,12 +109,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   std::optional<FaultInForce> fault;
   const Watch::Monitor fail_over{
       .check = [&](const Watch::Turn&) { return failovers.take_due(preparation->plan, fault->at); }, .in_polls = true};
-  std::set<std::string> failed_services;
-  const auto announce = [&](const Watch::Turn&) -> Status {
-    announce_failures(run, preparation->plan, fault->at, failed_services);
-    return {};
-  };
-  const Watch::Monitor show_failures{.check = announce, .every = std::chrono::seconds(1)};
+  const Watch::Monitor show_failures = showing_failures(run, preparation->plan, fault);
   const Status sustained = catch_exceptions([&]() -> Status {
     ZQ_TRY(Baseline baseline, measure_baseline(run, watch, *preparation));
     fault = schedule_fault(run, *preparation, std::move(baseline));

@@ -7,6 +7,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/platform.h"
 #include "controller/run/services/write_removal.h"
+#include "results/records/rate_text.h"
 #include "results/store/log_mask.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/busy_machine.h"

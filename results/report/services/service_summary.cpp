@@ -10,6 +10,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
+#include "results/records/rate_text.h"
 #include "results/records/rounded.h"
 #include "results/report/run_report.h"
 #include "results/verdict/services/service_text.h"

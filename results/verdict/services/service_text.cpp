@@ -68,11 +68,6 @@ std::string_view to_string(ObjectiveOutcome outcome) { return enum_name(outcome)
 
 std::string describe_service_client(const std::string& node) { return node.empty() ? "the controller" : node; }
 
-std::string describe_rate(const PlannedService& service, double rate) {
-  const std::string number = fmt::format("{:g}", rate);
-  return fmt::format("{} {}{} a second", number, service.has_steps ? "journey" : "request", number == "1" ? "" : "s");
-}
-
 std::string describe_objective(const PlannedService& service) {
   const Objective& objective = service.objective;
   std::string time = format_duration(objective.recover_within);

@@ -10,8 +10,6 @@ struct RecordedRun;  // results/store/recorded_run.h
 // Returns the stable name that JSON has, such as "still-failing".
 [[nodiscard]] std::string_view to_string(ObjectiveOutcome outcome);
 
-// Returns "20 requests a second" or "1 journey a second".
-[[nodiscard]] std::string describe_rate(const PlannedService& service, double rate);
 // Returns "recover within 30s, then 99% of requests succeed within 1s".
 [[nodiscard]] std::string describe_objective(const PlannedService& service);
 // Returns "without zone a", "during the fault" or "after the heal".
