@@ -73,6 +73,9 @@ std::optional<RiskKind> risk_in_fault(const FailureScene& scene, const LinkFacts
 // A program that only checks a lost server, or is its peer, complains about it for good reasons.
 void add_repeated_errors(const RecordedRun& recorded, const FailureScene& scene, std::set<Risk>& risks) {
   constexpr std::uint64_t kRepeatedErrors = 3;
+  // A baseline of seconds misses an error that the program logs now and then, with or without a fault.
+  const MonoTime end = mono_from_ns(recorded.end_of_phases_mono_ns());
+  const MonoTime settled = end - (end - mono_from_ns(recorded.healed_mono_ns())) / 2;
   for (const LogPattern& pattern : recorded.logs.patterns) {
     const Party writer{pattern.node, pattern.owner};
     if (scene.stage.lost.contains(writer.node) || !scene.reached.contains(writer) ||
@@ -83,8 +86,9 @@ void add_repeated_errors(const RecordedRun& recorded, const FailureScene& scene,
       return facts.link.party == writer && facts.crosses_fault &&
              (scene.are_peers(writer, facts.link.peer) || (facts.now.attempts > 0 && is_replaced(scene, facts)));
     };
+    const RiskKind kind = pattern.count(settled, end) > 0 ? RiskKind::kLastingError : RiskKind::kRepeatedError;
     if (std::ranges::none_of(scene.links, misses_peer_or_backend))
-      risks.insert({RiskKind::kRepeatedError, risk_of_link({}, scene, {writer, {}}).program, ""});
+      risks.insert({kind, risk_of_link({}, scene, {writer, {}}).program, ""});
   }
 }
 
@@ -154,6 +158,8 @@ std::string Risk::text() const {
   if (kind == RiskKind::kKeptFailing)
     return fmt::format("{} began to need {} during the fault, and kept failing to reach it", program, server);
   if (kind == RiskKind::kRepeatedError) return fmt::format("{} repeated a new error until the heal", program);
+  if (kind == RiskKind::kLastingError)
+    return fmt::format("{} repeated a new error during the fault, and still logged it after the heal", program);
   if (kind == RiskKind::kStillStuck)
     return fmt::format("{} still hung on old connections to {}; under more load, they could be all it has", program,
                        server);

@@ -22,13 +22,14 @@ enum class RiskKind {
   kStillStuck,      // after a failover, some connections to the store still hung
   kNeverReturned,   // a busy connection across the fault had no successor after the heal
   kNeverRejoined,   // a server exchanged no data with its replicas after the heal
+  kLastingError,    // like kRepeatedError, but it went on long after the heal, so it does not need the fault
   kServerLost,      // all instances of a server were lost
 };
 
 struct Risk {
   RiskKind kind = RiskKind::kStillWaiting;
   std::string program;  // "worker on b1"; for a lost server, its name
-  std::string server;   // "a1:6379"; empty for kRepeatedError and kRestarted
+  std::string server;   // "a1:6379"; empty for errors and restarts
 
   // Returns whether a survivor needed the lost zone, so that a longer fault may harm the requests.
   [[nodiscard]] bool may_fail_later() const { return kind <= RiskKind::kUsedServerLost; }

@@ -123,7 +123,7 @@ TEST(RisksOfPass, CallsToALostPeerAreNoRisk) {
 
 TEST(RisksOfPass, ANewNeedOfTheLostZoneAndANewErrorCallForALongerFault) {
   SampledProject project = balanced_project({{"tokens", "a"}});
-  const auto logs = [&](const std::string& node) {
+  const auto logs = [&](const std::string& node, std::size_t seconds = SampledProject::kHeal) {
     SampledProject logging = project;
     logging.call("proxy", "app1", 8000, {0, 0, 0}, SampledProject::Use::kKeptConnection,
                  [](ConnectionGroup& group) { group.dropped = group.attempts = 4; });
@@ -132,10 +132,12 @@ TEST(RisksOfPass, ANewNeedOfTheLostZoneAndANewErrorCallForALongerFault) {
                                     .owner = node,
                                     .example = "error: cannot renew the lease",
                                     .first_mono_ns = SampledProject::at(1),
-                                    .counts = std::vector<std::uint32_t>(SampledProject::kHeal, 1)}};
+                                    .counts = std::vector<std::uint32_t>(seconds, 1)}};
     return kinds_of_risks(logging);
   };
   EXPECT_THAT(logs("app2"), ElementsAre(RiskKind::kRepeatedError));
+  EXPECT_THAT(logs("app2", SampledProject::kHeal + 150), ElementsAre(RiskKind::kLastingError));
+  EXPECT_FALSE((Risk{RiskKind::kLastingError, "app2", ""}.may_fail_later()));
   EXPECT_THAT(logs("proxy"), IsEmpty()) << "it checks the health of a lost server";
   project.call("app2", "tokens", 443, {0, 0, 0}, SampledProject::Use::kKeptConnection,
                [](ConnectionGroup& group) { group.dropped = group.attempts = 4; });
