@@ -7,6 +7,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/progress.h"
 #include "controller/cli/results_access.h"
 #include "results/compare/comparison_json.h"
 #include "results/compare/comparison_text.h"
@@ -41,7 +42,8 @@ Result<int> compare(const CompareArguments& arguments) {
   const auto is_report = [](const std::string& side) { return names_report(side) && !side.contains('='); };
   if (std::ranges::any_of(arguments.sides, is_report)) return compare_reports(arguments);
   ZQ_TRY(const Store store, open_results(arguments.database, arguments.sides));
-  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, arguments.sides, arguments.cluster));
+  ZQ_TRY(const comparison::Comparison found,
+         comparison::compare_runs(store, arguments.sides, arguments.cluster, progress_printer("runs")));
   fmt::print("{}", arguments.json ? comparison::comparison_json(found)
                                   : comparison::render_comparison(found, terminal_width(), wants_color(STDOUT_FILENO)));
   if (arguments.fail_on.empty()) return kExitPassed;

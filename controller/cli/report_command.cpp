@@ -8,6 +8,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/live/results_site.h"
+#include "controller/cli/progress.h"
 #include "controller/cli/result_files.h"
 #include "controller/cli/results_access.h"
 #include "controller/cli/terminal.h"
@@ -72,7 +73,7 @@ Result<int> write_comparison_report(const ReportArguments& arguments, const Stor
                 arguments.format);
   }
   const std::vector<std::string>& sides = arguments.runs;
-  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, sides));
+  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, sides, {}, progress_printer("runs")));
   const std::string page = html_page(without_machine_paths(comparison::comparison_json(found)));
   if (sides.size() == 1) return write_output(arguments, "zonequake-series.html", "the series " + sides.front(), page);
   const std::string what = fmt::format("the comparison of {}", fmt::join(sides, " and "));
@@ -80,7 +81,6 @@ Result<int> write_comparison_report(const ReportArguments& arguments, const Stor
 }
 
 Result<int> write_site(const ReportArguments& arguments) {
-  constexpr std::size_t kProgressEach = 100;  // pages
   const std::string folder = arguments.output.empty() ? "zonequake-site" : arguments.output;
   if (folder == "-") return fail(ErrorCode::kInput, "cannot print a site: it is several files; pass --output DIR");
   ZQ_RETURN_IF_ERROR(list_runs(arguments.database, {}));
@@ -91,6 +91,7 @@ Result<int> write_site(const ReportArguments& arguments) {
   const bool compares = arguments.runs.size() > 1;
   if (compares) names.emplace_back("compare.html");
   int code = kExitPassed;
+  const auto progress = progress_printer("pages");
   for (std::size_t done = 0; const std::string& name : names) {
     auto page = name == "compare.html" ? site.comparison(arguments.runs) : site.page(name);
     // One damaged run must not cost a pipeline all other pages.
@@ -100,7 +101,7 @@ Result<int> write_site(const ReportArguments& arguments) {
     }
     (*page)["has_comparison"] = compares;
     ZQ_RETURN_IF_ERROR(write_results(folder + "/" + name, site_html(std::move(*page), /*is_served=*/false)));
-    if (++done % kProgressEach == 0) fmt::print(stderr, "  {} of {} pages\n", done, names.size());
+    progress(++done, names.size());
   }
   fmt::print("wrote {} pages; open {}/index.html in a browser\n", names.size(), folder);
   return code;

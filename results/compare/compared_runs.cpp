@@ -149,9 +149,11 @@ bool was_ended_by_limit(const RunRecord& run) {
   return run.end_cause == FindingCode::kAbortLimit || run.end_cause == FindingCode::kQuorumLost;
 }
 
-Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<RunRecord> runs, Side& side) {
+Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<RunRecord> runs, Side& side,
+                                              const std::function<void()>& begin_run) {
   std::vector<MeasuredRun> measured;
   for (RunRecord& run : runs) {
+    begin_run();
     ZQ_TRY(const std::string why, why_left_out(store, run));
     if (!why.empty()) {
       leave_out(side, why, run.id);
@@ -231,6 +233,21 @@ void explain_texts(Comparison& comparison) {
   }
 }
 
+Result<std::vector<std::vector<RunRecord>>> select_sides(const Store& store, std::span<const std::string> arguments,
+                                                         const std::string& cluster) {
+  ZQ_TRY(std::vector<RunRecord> all, store.runs({{}, RunFilter::kAll}));
+  if (!cluster.empty()) {
+    ZQ_TRY(all, select_runs("cluster=" + cluster, all));
+  }
+  std::vector<std::vector<RunRecord>> selected;
+  for (const std::string& argument : arguments) {
+    ZQ_TRY(std::vector<RunRecord> runs, select_runs(argument, all));
+    selected.push_back(std::move(runs));
+  }
+  ZQ_RETURN_IF_ERROR(refuse_shared_runs(arguments, selected));
+  return selected;
+}
+
 }  // namespace
 
 Result<std::string> why_left_out(const Store& store, const RunRecord& run) {
@@ -283,18 +300,14 @@ RunVerdict Comparison::verdict(bool with_failures) const {
   return is_conclusive() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
 }
 
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
-                                const std::string& cluster) {
-  ZQ_TRY(std::vector<RunRecord> all, store.runs({{}, RunFilter::kAll}));
-  if (!cluster.empty()) {
-    ZQ_TRY(all, select_runs("cluster=" + cluster, all));
-  }
-  std::vector<std::vector<RunRecord>> selected;
-  for (const std::string& argument : arguments) {
-    ZQ_TRY(std::vector<RunRecord> runs, select_runs(argument, all));
-    selected.push_back(std::move(runs));
-  }
-  ZQ_RETURN_IF_ERROR(refuse_shared_runs(arguments, selected));
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, const std::string& cluster,
+                                const Progress& progress) {
+  ZQ_TRY(const auto selected, select_sides(store, arguments, cluster));
+  std::size_t done = 0, count = 0;
+  for (const std::vector<RunRecord>& runs : selected) count += runs.size();
+  const auto begin_run = [&] {
+    if (progress) progress(done++, count);
+  };
 
   Comparison comparison{.arguments = {arguments.begin(), arguments.end()}};
   ZQ_TRY(std::vector<Candidates> groups, group(store, selected));
@@ -304,7 +317,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     std::vector<std::vector<MeasuredRun>> measured;
     const std::size_t first_failure = comparison.failures.size();
     for (const std::vector<RunRecord>& runs : candidates.sides) {
-      ZQ_TRY(std::vector<MeasuredRun> side, measure_side(store, runs, experiment.sides.emplace_back()));
+      ZQ_TRY(std::vector<MeasuredRun> side, measure_side(store, runs, experiment.sides.emplace_back(), begin_run));
       ZQ_TRY(std::vector<Failure> failures, find_failures(store, experiment.sides.back(), side));
       for (Failure& failure : failures) {
         failure.side = measured.size();

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
@@ -90,10 +91,12 @@ Result<std::string> why_left_out(const Store& store, const RunRecord& run);
 // Returns the name that reports use for a compared group of runs: "A", "B" and so on.
 [[nodiscard]] std::string letter(std::size_t side);
 
+using Progress = std::function<void(std::size_t done, std::size_t all)>;
+
 // Compares the runs that `arguments` select (see select_runs()), with the baseline first. With one argument, it only
 // measures the runs. If there is a `cluster`, only its runs count. Returns kInput if an argument selects no run, or two
-// select the same run.
+// select the same run. `progress` gets the numbers of the runs that are read and of all.
 Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
-                                const std::string& cluster = {});
+                                const std::string& cluster = {}, const Progress& progress = {});
 
 }  // namespace zq::comparison

@@ -75,6 +75,15 @@ TEST_F(ComparedRuns, CountOnlyTheFailuresOfWhatIsCompared) {
   EXPECT_FALSE(compare_runs(store(), sides, "four"));
 }
 
+TEST_F(ComparedRuns, TellHowManyAreRead) {
+  for (const char* const release : {"1", "1", "2", "3"}) record({.release = release});
+  const std::vector<std::string> sides{"release=1", "release=2"};
+  std::string told;
+  const auto tell = [&](std::size_t done, std::size_t all) { told += fmt::format("{}/{} ", done, all); };
+  ASSERT_TRUE(compare_runs(store(), sides, "", tell));
+  EXPECT_EQ(told, "0/3 1/3 2/3 ");
+}
+
 TEST_F(ComparedRuns, AStepOfSurviveIsTheSameInEveryVersion) {
   record({.release = "1", .text = "old", .path = "survive-zone-a.toml"});
   record({.release = "2", .text = "new", .path = "survive-isolate-zone-a.toml"});
