@@ -30,9 +30,10 @@ bool has_whole_word(std::string_view text, std::string_view word) {
   return false;
 }
 
-// Those of the JVM, Node.js, Python, Ruby, PHP and Go.
-bool is_stack_frame(std::string_view line) {
-  constexpr std::array kStarts{"at ", "File \"", "from /", "Traceback", "goroutine ", "... ", "/", "node:"};
+// Finds the stack frames of the JVM, Node.js, Python, Ruby, PHP and Go, and the rest of a dump of several lines.
+bool continues_message(std::string_view line) {
+  constexpr std::array kStarts{"at ", "File \"", "from /", "Traceback", "goroutine ", "... ",
+                               "/",   "node:",   ")",      "]",         "}"};
   line = trim(line);
   return std::ranges::any_of(kStarts, [&](const char* start) { return line.starts_with(start); }) ||
          (line.size() > 1 && line[0] == '#' && is_digit(line[1]));
@@ -101,7 +102,7 @@ LogClues::LogClues(std::span<const LogPattern> patterns, const FailureScene& sce
     : service_(scene.service), established_(scene.from + kAgeOfLastWords) {
   const std::set<std::string> lost = names_of_lost_servers(scene);
   for (const LogPattern& pattern : patterns) {
-    if (std::ranges::count_if(pattern.pattern, is_letter) < kFewestLetters || is_stack_frame(pattern.example) ||
+    if (std::ranges::count_if(pattern.pattern, is_letter) < kFewestLetters || continues_message(pattern.example) ||
         scene.stage.lost.contains(pattern.node))
       continue;
     // The logs of all workloads are read, whether or not they have to do with this one.

@@ -95,6 +95,7 @@ TEST_F(DiagnosedShop, APoolHangsAlthoughAnotherServerLeads) {
   talks(link("shop", "a1", 5432), kBusy, kDead);
   elects_c1();
   logs("at Pool.get()", 35, 30);
+  logs("), OnError(retry))", 35, 30);
   logs("request timed out", 35);
   EXPECT_THAT(suspects(), ElementsAre("dead-connection shop a1:5432"));
   EXPECT_TRUE(first().crosses_fault);
