@@ -1,6 +1,7 @@
 #include "controller/systems/marathon/spread.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "agent/base/text.h"
@@ -77,11 +78,17 @@ std::vector<std::string> surplus_tasks(const MarathonApp& app, CanariesByZone pl
     std::erase_if(ids,
                   [&](const std::string& id) { return std::ranges::count(app.tasks, id, &MarathonTask::id) == 0; });
   }
+  std::map<std::string, std::string> hosts;  // by task
+  for (const MarathonTask& task : app.tasks) hosts[task.id] = task.host;
   std::vector<std::string> surplus;
   while (count_canaries(placed) > replicas) {
     auto& fullest = std::ranges::max_element(placed, {}, [](const auto& zone) { return zone.second.size(); })->second;
-    surplus.push_back(fullest.back());
-    fullest.pop_back();
+    // An experiment that kills one node needs a canary there, and another one beside it.
+    const auto on_its_host = [&](const std::string& id) {
+      return std::ranges::count_if(fullest, [&](const std::string& other) { return hosts[other] == hosts[id]; });
+    };
+    surplus.push_back(std::ranges::max(fullest | std::views::reverse, {}, on_its_host));
+    std::erase(fullest, surplus.back());
   }
   return surplus;
 }

@@ -30,7 +30,8 @@ struct CanaryShortage {
 [[nodiscard]] std::size_t instances_to_overflow(const MarathonApp& app, std::size_t running,
                                                 const CanaryShortage& shortage, unsigned round);
 
-// Returns the ids of the tasks to kill so that `replicas` remain, spread as evenly as possible. All are tasks of `app`.
+// Returns the ids of the tasks to kill so that `replicas` remain, spread as evenly as possible over the zones, and then
+// over the hosts of each. All are tasks of `app`.
 [[nodiscard]] std::vector<std::string> surplus_tasks(const MarathonApp& app, CanariesByZone placed,
                                                      std::size_t replicas);
 

@@ -142,6 +142,15 @@ TEST_F(CanarySpread, KillsNoTaskOfAnotherApp) {
   EXPECT_THAT(marathon::surplus_tasks(app, placed_, 1), ElementsAre("web.2"));
 }
 
+TEST_F(CanarySpread, LeavesACanaryOnEachHostOfAZone) {
+  MarathonApp app;
+  for (const char* const id : {"d1.first", "d1.second", "d2.only"}) {
+    app.tasks.emplace_back().id = id;
+    app.tasks.back().host = std::string(id, 2);
+  }
+  EXPECT_THAT(marathon::surplus_tasks(app, {{"d", {"d1.first", "d1.second", "d2.only"}}}, 2), ElementsAre("d1.second"));
+}
+
 TEST_F(CanarySpread, MissesOnlyZonesThatTheAppMayUse) {
   const Cluster regions = with_agents_in_four_zones();
   place();
