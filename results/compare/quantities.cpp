@@ -41,7 +41,7 @@ struct Recipe {
 
 // A higher value is worse for all. Times count from the fault or the heal.
 constexpr std::array kRecipes{
-    Recipe{"members-unreachable", "the isolated zone was marked unreachable", How::kUntil, During::kFault,
+    Recipe{"members-unreachable", "the affected nodes were no longer active", How::kUntil, During::kFault,
            "max(known member.state{zone=isolated, seen_by!=isolated}) == 0"},
     Recipe{"master-elected", "a master in another zone became leader", How::kUntil, During::kFault,
            "count(master.leads{zone!=isolated} == 1) == 1"},
