@@ -88,7 +88,7 @@ function(zq_test name)
     set(weight ${weight_alone})
   endif()
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
+    set(ARG_TIMEOUT 300)  # it only ends what hangs; an unoptimised test may take two minutes on a slow machine
   endif()
   if(ARG_LABELS AND ZQ_SANITIZE)  # a few shards per program, as each start takes a second
     foreach(shard 0 1 2 3)
@@ -248,7 +248,7 @@ if(NOT ZQ_SANITIZE)
   add_test(NAME replay.damage COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replay/damage_test ${CMAKE_BINARY_DIR})
   add_test(NAME replay.schemas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replay/schemas_test ${CMAKE_BINARY_DIR})
   set_tests_properties(docs.commands docs.guide_table replay replay.damage replay.schemas
-                       PROPERTIES LABELS unit TIMEOUT 120)
+                       PROPERTIES LABELS unit TIMEOUT 300)
   add_test(NAME docs.release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/release_test ${CMAKE_BINARY_DIR})
   set_tests_properties(docs.release PROPERTIES LABELS short TIMEOUT 600)  # it needs the history
   add_test(NAME docs.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial_test ${CMAKE_BINARY_DIR})
